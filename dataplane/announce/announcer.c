@@ -36,7 +36,7 @@ enum {
 struct announcer {
 	struct family *families[2]; /* IPv4, IPv6; NULL: no address of it is announced */
 	uint32_t skipped;           /* as last logged */
-	enum election_place place;  /* for struct speaker_shares */
+	uint32_t place_be;          /* for struct speaker_shares */
 };
 
 __attribute__((format(printf, 3, 4))) static void say(const struct family *a, uint32_t i, const char *format, ...)
@@ -216,7 +216,7 @@ void announcer_work(struct announcer *announcer, bool links_changed, struct anno
 
 		if (!a)
 			continue;
-		work(a, !ipv6 && a->shares.place ? announcer->families[1] : NULL, links_changed, node);
+		work(a, !ipv6 && a->shares.place_be ? announcer->families[1] : NULL, links_changed, node);
 		fitness_add(a, &fitness);
 	}
 	sync_board_set_fitness(node.board, fitness);
@@ -413,7 +413,7 @@ static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_
 	a->facts.node_count = list->mesh.peer_count;
 	a->awaits_flows = list->awaits_flows;
 	a->shares.director = list->director ? list->director->director : NULL;
-	a->shares.place = list->mesh.ties_families && list->ipv4_count ? &announcer->place : NULL;
+	a->shares.place_be = list->mesh.ties_families && list->ipv4_count ? &announcer->place_be : NULL;
 	err = offers_set(&a->offers, a->pinned, list) ?: witnesses_set_nodes(&a->witnesses, &list->mesh);
 	witnesses_list_servers(&a->witnesses, &list->mesh);
 	return err;

@@ -89,14 +89,14 @@ static void tick(struct speaker *s)
 	struct lb_heard heard;
 
 	e->peers = sync_board_peers(s->shares.board);
-	e->is_follower = e->ipv6 && s->shares.place;
-	e->follows = e->is_follower ? LB_ONCE(*s->shares.place) : ELECTION_NOWHERE;
+	e->is_follower = e->ipv6 && s->shares.place_be;
+	e->follows_be = e->is_follower ? LB_ONCE(*s->shares.place_be) : 0;
 	e->lossy_count = survey_count_lossy(&s->survey);
 	for (int i = 0; i < LB_HEARD_QUEUE && !bpf_map_lookup_and_delete_elem(s->queue, NULL, &heard); i++)
 		election_hear(e, &heard);
 	election_tick(e, dp_now_ms());
-	if (!e->ipv6 && s->shares.place)
-		LB_SET(*s->shares.place, e->place);
+	if (!e->ipv6 && s->shares.place_be)
+		LB_SET(*s->shares.place_be, e->place_be);
 	if (e->took_over && director && LB_ONCE(director->awaits))
 		LB_SET(director->took_over, (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT) ?: UINT16_MAX);
 	sync_board_hand_over(s->shares.board, election_hands_over_until(e));

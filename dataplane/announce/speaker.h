@@ -29,7 +29,7 @@ void speaker_unlock(struct speaker *speaker);
 struct speaker_shares {
 	struct survey_targets targets;
 	struct sync_board *board;
-	enum election_place *place;   /* IPv4's speaker writes it, and IPv6's follows it */
+	uint32_t *place_be;           /* IPv4's speaker writes it, and IPv6's follows it */
 	struct lb_director *director; /* learns of a takeover before the neighbours do */
 };
 /* With the lock, once the election has its facts. The thread rests until the first call. */

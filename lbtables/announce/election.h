@@ -13,9 +13,6 @@
 
 enum { ELECTION_TICK_MS = 100 };
 
-/* Which node holds a table's tied addresses. */
-enum election_place { ELECTION_NOWHERE, ELECTION_HERE, ELECTION_ELSEWHERE };
-
 /* What the node knows by other means. */
 struct election_facts {
 	uint32_t node_count; /* of the other nodes */
@@ -57,7 +54,8 @@ struct election_standby {
 	uint64_t outbid_ms;    /* the last bid that beat this node's */
 	uint64_t outranked_ms; /* since when this node outranks the holder; 0: it does not */
 	uint32_t silent_ticks, outranking_ticks, bidding_ticks;
-	uint32_t rounds; /* in which a witness answered and the holder did not */
+	uint32_t apart_ticks; /* of outranking a holder while another node has the other tied addresses */
+	uint32_t rounds;      /* in which a witness answered and the holder did not */
 	bool is_in_round;
 };
 
@@ -83,12 +81,12 @@ struct election {
 	struct lb_announce *table;
 	struct lb_announce6 *ipv6; /* the same memory; NULL: the table is IPv4's */
 	struct standing_peers peers;
-	bool is_follower;            /* its addresses must be where the other family's are */
-	enum election_place follows; /* of those */
-	uint8_t lossy_count;         /* the routers and servers that have lost a ping since is_competing was set */
+	bool is_follower;    /* its addresses must be where the other family's are */
+	uint32_t follows_be; /* that family's place_be; 0 unless is_follower */
+	uint8_t lossy_count; /* the routers and servers that have lost a ping since is_competing was set */
 
 	/* The results of the last tick. */
-	enum election_place place;
+	uint32_t place_be; /* the VTEP of the node that holds the tied addresses; 0: none, or this node is about to relieve it */
 	bool took_over;    /* from another node */
 	bool is_competing; /* for another node's address */
 	bool is_behind, is_in_doubt, has_silent_router, has_lost_router;

@@ -249,7 +249,7 @@ void holder_tick(struct election *e)
 		}
 		tick_address(e, entry, is_disputed);
 		if (is_tied(e, entry))
-			e->place = ELECTION_HERE;
+			e->place_be = e->table->vtep_be;
 	}
 	for (uint32_t i = 0; i < e->link_count; i++)
 		tick_link(e, &e->links[i]);

@@ -23,6 +23,8 @@ enum {
 	INTRODUCTION_TICKS = 50,
 	/* A node that has lost one family's addresses hears of the other's at the next heartbeat, and then each family needs a tick. */
 	FOLLOWER_LAG_MS = 550,
+	/* The holder of the other tied addresses goes first. With the bids, this must end before a daemon that stops gives up. */
+	APART_TICKS = 10,
 	/* Nodes see a backend fail, or learn of a new address, at different moments. */
 	DISAGREEMENT_TICKS = 30,
 	/* A node that returns must not replace a holder that has yet to notice the return. */
@@ -34,8 +36,18 @@ enum {
 /* Where the tied addresses are as a tick begins. */
 struct ties {
 	bool holds_some;
-	bool leaves_some; /* to a live holder that it does not outrank */
+	uint32_t left_to_be; /* the VTEP of a live holder of some, which the node does not outrank; 0: there is none */
 };
+
+static bool is_tied_elsewhere(const struct election *e, const struct lb_announced *entry)
+{
+	return is_tied(e, entry) && entry->ifindex && !is_held(entry);
+}
+
+static bool holds_other_family(const struct election *e)
+{
+	return e->is_follower && e->follows_be == e->table->vtep_be;
+}
 
 /* -- a holder that answers ---------------------------------------------------------------------- */
 
@@ -71,10 +83,53 @@ static bool outranks_holder(const struct election *e, const struct lb_announced 
 	if (is_homed(entry))
 		return entry->holder_unserved && lead > 0;
 	if (e->is_follower)
-		return e->follows == ELECTION_HERE;
+		return holds_other_family(e) || lead > 0;
 	if (lead)
 		return lead > 0;
 	return ties.holds_some && e->table->vtep_be > entry->holder_vtep_be;
+}
+
+/* Does a live holder have this tied address, and is it to keep it? */
+static bool stays_with_holder(const struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	if (!is_tied_elsewhere(e, entry) || !is_recent(e, lb_read_once(&entry->holder_ms), DEAD_MS))
+		return false;
+	return !outranks_holder(e, entry, ties);
+}
+
+/* Rule 9. Would a takeover part the address from one that its holder keeps? */
+static bool would_split(const struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	if (!ties.left_to_be || is_homed(entry))
+		return false;
+	FOR_EACH_ENTRY (e, other)
+		if (other->holder_vtep_be == entry->holder_vtep_be && stays_with_holder(e, other, ties))
+			return true;
+	return false;
+}
+
+/* Rule 9. The other family's election decides for an address that may be on the same node. */
+static bool awaits_other_family(const struct election *e, const struct lb_announced *entry)
+{
+	if (!e->is_follower || is_homed(entry))
+		return false;
+	return !e->follows_be || e->follows_be == entry->holder_vtep_be;
+}
+
+/* Rule 9. Tied addresses lie apart if the holder of the others does not announce this one. It needs a successor all the same. */
+static bool awaits_ties(struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	struct election_standby *s = &ADDRESS_OF(e, entry)->standby;
+
+	if (awaits_other_family(e, entry)) {
+		s->apart_ticks = 0;
+		return true;
+	}
+	if (!ties.left_to_be || is_homed(entry)) {
+		s->apart_ticks = 0;
+		return false;
+	}
+	return ++s->apart_ticks <= APART_TICKS;
 }
 
 static uint32_t patience_ticks(const struct election *e, const struct lb_announced *entry, struct ties ties)
@@ -122,6 +177,7 @@ static void stop_outranking(struct election_standby *s)
 {
 	s->outranked_ms = 0;
 	s->outranking_ticks = 0;
+	s->apart_ticks = 0;
 	s->bidding_ticks = 0;
 }
 
@@ -141,16 +197,20 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 	struct election_address *a = ADDRESS_OF(e, entry);
 	struct election_standby *s = &a->standby;
 
-	if (!outranks_holder(e, entry, ties) || (ties.leaves_some && !is_homed(entry))) {
+	if (!outranks_holder(e, entry, ties) || would_split(e, entry, ties)) {
 		stop_outranking(s);
 		return false;
 	}
-	if (e->is_follower && !is_homed(entry))
+	if (holds_other_family(e) && !is_homed(entry))
 		return !is_recent(e, a->held_ms, FOLLOWER_LAG_MS);
 	if (!s->outranking_ticks++)
 		s->outranked_ms = e->now_ms;
 	if (is_testing_link(entry, s))
 		witness_hurry(a->link, e->now_ms);
+	if (awaits_ties(e, entry, ties)) {
+		s->bidding_ticks = 0;
+		return false;
+	}
 	if (!gets_flows(e, entry) && !must_do_without_flows(e, entry)) {
 		s->bidding_ticks = 0;
 		return false;
@@ -206,7 +266,7 @@ static bool is_candidate(const struct election *e, const struct lb_announced *en
 		return false;
 	if (e->facts.is_waiting && !entry->holder_ms)
 		return false;
-	if (!ties.leaves_some || is_homed(entry) || s->silent_ticks > DISAGREEMENT_TICKS)
+	if (!ties.left_to_be || is_homed(entry) || s->silent_ticks > DISAGREEMENT_TICKS)
 		return true;
 	return has_holder_left_link(e, entry);
 }
@@ -215,7 +275,7 @@ static bool is_candidate(const struct election *e, const struct lb_announced *en
 static bool has_better_bidder(const struct election *e, const struct lb_announced *entry)
 {
 	if (e->is_follower && !is_homed(entry))
-		return e->follows != ELECTION_HERE;
+		return !holds_other_family(e);
 	return is_recent(e, ADDRESS_OF(e, entry)->standby.outbid_ms, BID_MS);
 }
 
@@ -317,11 +377,6 @@ static bool tick_address(struct election *e, const struct lb_announced *entry, s
 	return succeeds(e, entry, ties);
 }
 
-static bool is_tied_elsewhere(const struct election *e, const struct lb_announced *entry)
-{
-	return is_tied(e, entry) && entry->ifindex && !is_held(entry);
-}
-
 /* Rule 9. */
 static void take(struct election *e, struct lb_announced *entry)
 {
@@ -341,13 +396,13 @@ static void take(struct election *e, struct lb_announced *entry)
 
 static struct ties find_ties(const struct election *e)
 {
-	struct ties ties = {.leaves_some = e->follows == ELECTION_ELSEWHERE};
+	struct ties ties = {.left_to_be = holds_other_family(e) ? 0 : e->follows_be};
 
 	FOR_EACH_ENTRY (e, entry)
 		ties.holds_some |= is_tied(e, entry) && is_held(entry);
 	FOR_EACH_ENTRY (e, entry)
-		if (is_tied_elsewhere(e, entry) && is_recent(e, lb_read_once(&entry->holder_ms), DEAD_MS))
-			ties.leaves_some |= !outranks_holder(e, entry, ties);
+		if (stays_with_holder(e, entry, ties))
+			ties.left_to_be = entry->holder_vtep_be;
 	return ties;
 }
 
@@ -355,7 +410,7 @@ void standby_tick(struct election *e)
 {
 	const struct ties ties = find_ties(e);
 
-	e->place = ties.leaves_some ? ELECTION_ELSEWHERE : ELECTION_NOWHERE;
+	e->place_be = ties.left_to_be;
 	FOR_EACH_ENTRY (e, entry) {
 		struct election_address *a = ADDRESS_OF(e, entry);
 

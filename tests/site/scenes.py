@@ -153,6 +153,25 @@ def holder_excluded(site):
         suffer(site, "the holder is no director", ORDERLY, members.excluded(site, site.holder), seconds)
 
 
+@scene(layouts=("cluster",))
+def addresses_apart(site):
+    """host3 holds a second service's address, and is no director of the first one. The first one's holder reboots."""
+    *directors, outsider = site.nodes
+    address = site.plan.server_address("10.99.0.201")
+    second = {**site.service, "name": "api", "addresses": [address], "sources": [address],
+              "constraints": [f"node.hostname == {outsider.name}"]}
+    with event(site, "the services get different holders", ORDERLY, directors):
+        site.service["constraints"] = [f"node.hostname != {outsider.name}"]
+        site.mesh["services"].append(second)
+        site.insist_on_apply(outsider)
+        wait_for(lambda: outsider.role(address) == "holder" and not outsider.role(site.address), LONG_S, "the addresses lie apart")
+        del second["constraints"]
+        site.insist_on_apply(outsider)
+    for _ in directors:
+        with event(site, "the holder reboots", ORDERLY, directors), faults.shut_down(site, site.holder):
+            time.sleep(BRIEF_S)
+
+
 @scene()
 def rolling_reboot(site):
     """Each node reboots as soon as the one before it is ready."""

@@ -28,6 +28,13 @@ static void test_a_node_relays_only_while_another_one_holds_the_addresses(void *
 	assert_false(election_relays(&site.nodes[first].election));
 }
 
+/* The node finds the other family's addresses at `place`. */
+static void follow(int node, int place)
+{
+	site.nodes[node].election.is_follower = true;
+	site.nodes[node].election.follows_be = site.nodes[place].table.vtep_be;
+}
+
 static void test_a_former_holder_waits_until_its_other_family_has_yielded_too(void **state)
 {
 	int first, second;
@@ -37,10 +44,8 @@ static void test_a_former_holder_waits_until_its_other_family_has_yielded_too(vo
 	begin();
 	first = holder();
 	second = (first + 1) % NODES;
-	site.nodes[first].election.is_follower = true;
-	site.nodes[second].election.is_follower = true;
-	site.nodes[first].election.follows = ELECTION_HERE;
-	site.nodes[second].election.follows = ELECTION_HERE;
+	follow(first, first);
+	follow(second, second);
 	while (site.router_cache[0] == first)
 		site_step();
 	for (int ms = 0; ms < 4 * ELECTION_TICK_MS; ms += STEP_MS) {
@@ -48,7 +53,7 @@ static void test_a_former_holder_waits_until_its_other_family_has_yielded_too(vo
 		assert_int_equal(site.router_cache[0], second);
 	}
 
-	site.nodes[second].election.follows = ELECTION_ELSEWHERE;
+	follow(second, first);
 	site_run(4 * ELECTION_TICK_MS);
 	assert_int_equal(holder(), first);
 }
@@ -68,7 +73,7 @@ static void test_a_dead_holders_address_goes_where_the_other_family_has_gone(voi
 		node_power_off(first);
 		site_run(800);
 		assert_int_equal(site.router_cache[0], first);
-		site.nodes[successor].election.follows = ELECTION_HERE;
+		follow(successor, successor);
 		site_run(2 * ELECTION_TICK_MS);
 		assert_int_equal(holder(), successor);
 	}
@@ -89,10 +94,74 @@ static void test_a_handover_waits_for_the_other_familys_election(void **state)
 		site.nodes[first].table.leaving_ms = site.now_ms;
 		site_run(2500);
 		assert_int_equal(holder(), first);
-		site.nodes[successor].election.follows = ELECTION_HERE;
+		follow(successor, successor);
 		site_run(2 * ELECTION_TICK_MS);
 		assert_int_equal(holder(), successor);
 	}
+}
+
+static void test_an_address_stays_where_the_other_family_stays(void **state)
+{
+	int first;
+
+	(void)state;
+	plan.is_tied = true;
+	begin();
+	first = holder();
+	for (int node = 0; node < NODES; node++)
+		follow(node, first);
+	site.nodes[first].is_drained = true;
+	for (int ms = 0; ms < 5000; ms += STEP_MS) {
+		site_step();
+		assert_int_equal(holder(), first);
+	}
+}
+
+/* A daemon that stops waits 3 s. */
+static void expect_late_handover(uint32_t address)
+{
+	const int first = site.router_cache[address];
+
+	site.nodes[first].table.leaving_ms = site.now_ms;
+	site_run(1000);
+	assert_int_equal(site.router_cache[address], first);
+	site_run(1000);
+	assert_int_not_equal(site.router_cache[address], first);
+	assert_int_equal(site_count_holders(address), 1);
+}
+
+static void test_an_address_apart_from_the_other_family_is_handed_over(void **state)
+{
+	int outsider;
+
+	(void)state;
+	plan.is_tied = true;
+	begin();
+	outsider = (holder() + 1) % NODES;
+	node_set_carrier(outsider, false);
+	for (int node = 0; node < NODES; node++)
+		follow(node, outsider);
+	expect_late_handover(0);
+}
+
+static void test_an_address_apart_from_the_tied_ones_is_handed_over(void **state)
+{
+	const int outsider = NODES - 1; /* no node has a higher VTEP, with which it would gather the addresses */
+
+	(void)state;
+	plan.is_tied = true;
+	plan.address_count = 2;
+	begin();
+	for (int node = 0; node < NODES; node++)
+		site.nodes[node].is_drained = node != outsider;
+	site_run(5000);
+	assert_int_equal(holder(), outsider);
+	for (int node = 0; node < NODES; node++)
+		site.nodes[node].is_drained = false;
+	entry_of(outsider)[1] = (struct lb_announced){0};
+	site_run(10000);
+	expect_late_handover(1);
+	assert_int_equal(holder(), outsider);
 }
 
 /* Runs until the moment in which the router follows. */
@@ -155,6 +224,9 @@ int main(void)
 	    cmocka_unit_test_setup(test_a_former_holder_waits_until_its_other_family_has_yielded_too, seed),
 	    cmocka_unit_test_setup(test_a_dead_holders_address_goes_where_the_other_family_has_gone, seed),
 	    cmocka_unit_test_setup(test_a_handover_waits_for_the_other_familys_election, seed),
+	    cmocka_unit_test_setup(test_an_address_stays_where_the_other_family_stays, seed),
+	    cmocka_unit_test_setup(test_an_address_apart_from_the_other_family_is_handed_over, seed),
+	    cmocka_unit_test_setup(test_an_address_apart_from_the_tied_ones_is_handed_over, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_the_last_copies_for_a_second_at_most, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_no_copies_of_a_daemon_that_has_ended, seed),
 	    cmocka_unit_test_setup(test_the_successor_of_a_dead_holder_awaits_no_copies, seed),
