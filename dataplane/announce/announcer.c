@@ -113,6 +113,8 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 		a->pinned.ipv6->addresses[i].source = address6_pack(&link.source);
 	entry->is_local = by_arp && link.is_local;
 	if (entry->ifindex != address->filtered || memcmp(entry->mac, link.mac, sizeof(link.mac)) != 0) {
+		if (lb_read_once32(&entry->term))
+			address->dropped_ms = dp_now_ms();
 		lb_announce_set_term(entry, 0);
 		memcpy(entry->mac, link.mac, sizeof(link.mac));
 		entry->ifindex = address->filtered;

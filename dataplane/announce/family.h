@@ -14,7 +14,8 @@ struct address {
 	uint32_t filtered;           /* the interface that has this daemon's program */
 	struct ip_address source;    /* the node's own address there */
 	struct route_way held_route; /* as this daemon has added it */
-	bool is_vtep, is_away, had_link;
+	uint64_t dropped_ms;         /* when the node last gave the address up with its link */
+	bool is_vtep, is_away;
 	struct offer_count services;
 	bool exports, has_no_witness;                  /* by the election */
 	bool is_useless, held, contested, unwitnessed; /* as last logged */

@@ -4,7 +4,10 @@
 #include "dataplane/log.h"
 #include "dataplane/machine/routes.h"
 
-enum { NO_ROUTE_HANDICAP = 128 };
+enum {
+	NO_ROUTE_HANDICAP = 128,
+	DROPPED_MS = 2000, /* enough for a handover, which must go on even if the link returns */
+};
 
 /* What speaks against the node as the holder of addresses that move together. Tied families have one between them. */
 struct condition {
@@ -23,14 +26,12 @@ static void take_stock(struct family *a)
 	struct offer_count counts[LB_ANNOUNCED_MAX];
 
 	offers_count(&a->offers, counts);
-	for (uint32_t i = 0; i < a->table->count; i++) {
+	for (uint32_t i = 0; i < a->table->count; i++)
 		a->addresses[i].services = counts[i];
-		a->addresses[i].had_link |= a->table->entries[i].ifindex != 0;
-	}
 	a->had_default_route |= a->has_default_route;
 }
 
-static void add_family(struct condition *to, const struct family *a)
+static void add_family(struct condition *to, const struct family *a, uint64_t now_ms)
 {
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		const struct lb_announced *entry = &a->table->entries[i];
@@ -40,21 +41,21 @@ static void add_family(struct condition *to, const struct family *a)
 			continue;
 		to->services.served += address->services.served;
 		to->services.unserved += address->services.unserved + lacks_link(entry);
-		to->has_lost_link |= address->had_link && lacks_link(entry);
+		to->has_lost_link |= announce_is_within(address->dropped_ms, DROPPED_MS, now_ms);
 	}
 	to->has_lost_route |= a->had_default_route && !a->has_default_route;
 	to->lacks_router |= !a->has_default_route || a->has_silent_router;
 	survey_add_target(&to->targets, a->witnesses.router);
 }
 
-static struct condition condition_of(const struct family *a, const struct family *follower)
+static struct condition condition_of(const struct family *a, const struct family *follower, uint64_t now_ms)
 {
 	struct condition condition = {.targets = a->witnesses.servers};
 
-	add_family(&condition, a);
+	add_family(&condition, a, now_ms);
 	if (!follower)
 		return condition;
-	add_family(&condition, follower);
+	add_family(&condition, follower, now_ms);
 	/* An election knows these of its own family's witnesses. */
 	condition.has_lost_route |= follower->has_lost_router;
 	condition.is_in_doubt = follower->is_in_doubt;
@@ -120,7 +121,7 @@ void fitness_consult_election(struct family *a, const struct family *follower, s
 	struct condition condition;
 
 	take_stock(a);
-	condition = condition_of(a, follower);
+	condition = condition_of(a, follower, now_ms);
 	note_facts(a, &condition, node);
 	tell_offers(a, condition.services, e);
 	election_set_facts(e, &a->facts, now_ms);

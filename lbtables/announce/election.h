@@ -20,7 +20,7 @@ struct election_facts {
 	bool is_tied;        /* one node holds all addresses, as with a sync group of keepalived */
 	bool is_waiting;     /* it has started, and lacks some peer's flows */
 	bool is_drained;
-	bool has_lost_link;  /* of some address, also of a family that follows this one */
+	bool has_lost_link;  /* just now, of an address that it held; also in a family that follows this one */
 	bool is_in_doubt;    /* a link of that family */
 	bool has_lost_route; /* the default one */
 	bool is_alone;       /* it reaches no other node by IP */

@@ -80,6 +80,14 @@ def holder_mute(site):
     suffer(site, "the holder is mute", DEATH, faults.loss(site, site.holder, direction="out"), LONG_S)
 
 
+@scene(family="6-to-4")
+def holder_interrupted(site):
+    """The holder loses its own address or its carrier, and has it back before, during or after the takeover."""
+    for seconds in (0, 0.3, 0.5, 0.7, 1):
+        for fault in (faults.no_address, faults.no_carrier):
+            suffer(site, f"the holder: {fault.__name__}", DEATH, fault(site, site.holder), seconds)
+
+
 @scene()
 def holder_lossy(site):
     """The holder's link loses 30 % of its frames."""
