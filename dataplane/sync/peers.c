@@ -2,6 +2,7 @@
 #include "dataplane/sync/peers.h"
 
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <unistd.h>
 
 #include "dataplane/clock.h"
@@ -184,6 +185,17 @@ static void take_frame(struct sync_peers *all, struct sync_peer *p, const struct
 	}
 }
 
+/*
+ * BBR can keep a connection slow long after a lossy spell, and such a channel neither catches up nor times out. Reno recovers within
+ * a few round trips, and every kernel has it. Accepted sockets inherit it.
+ */
+static void choose_congestion_control(int fd)
+{
+	static const char name[] = "reno";
+
+	setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, name, sizeof(name) - 1);
+}
+
 /* A socket at the node's address, which may come later, or a negative errno. */
 static int open_socket(const struct sync_peers *all, uint16_t port)
 {
@@ -196,6 +208,7 @@ static int open_socket(const struct sync_peers *all, uint16_t port)
 		return -errno;
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	setsockopt(fd, IPPROTO_IP, port ? IP_FREEBIND : IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on));
+	choose_congestion_control(fd);
 	if (!bind(fd, (struct sockaddr *)&own, size) && (!port || !listen(fd, SOMAXCONN)))
 		return fd;
 	err = -errno;

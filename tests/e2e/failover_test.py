@@ -75,6 +75,13 @@ class BadPeersTest(Balancers, unittest.TestCase):
             self.wait_copied()
             self.assertEqual(connections(), before)
 
+    def test_copies_use_reno_in_both_directions(self):
+        """Whatever the machine's default is. With BBR they could lag long after a lossy spell."""
+        def connections():
+            return self.node.output(f"ss -HOtni state established '( sport = {SYNC_PORT} or dport = {SYNC_PORT} )'").splitlines()
+        for line in wait_for(lambda: len(found := connections()) == 2 and found, WAIT_S, "each node has dialled the other"):
+            self.assertIn("reno", line.split())
+
     def test_strangers_and_a_wrong_key_are_counted(self):
         holder, other = self.holder()
         made = self.open()
