@@ -141,6 +141,7 @@ static bool is_cut_off(struct election *e, const struct lb_announced *entry)
 
 void election_tick(struct election *e, uint64_t now_ms)
 {
+	e->was_paused = e->now_ms && now_ms >= e->now_ms + DEAD_MS;
 	e->now_ms = now_ms;
 	e->tick++;
 	if (e->facts.is_waiting)

@@ -98,6 +98,7 @@ struct election {
 	struct standing_revision claimed_revision; /* the latest that a holder has had */
 	uint64_t now_ms;
 	uint32_t tick;
+	bool was_paused;      /* before this tick, and for long enough to have been replaced */
 	uint32_t waited_tick; /* the last with facts.is_waiting */
 	uint8_t readiness, told_readiness;
 	uint32_t link_count;

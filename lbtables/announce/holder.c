@@ -137,6 +137,9 @@ static void tick_address(struct election *e, struct lb_announced *entry, bool is
 		begin(e, entry, lb_read_once32(&entry->term), 2 * URGENT_PAUSE_TICKS);
 		h->told = WITNESS_NEIGHBOURS_MAX;
 	}
+	/* Rule 7. A successor may have come and gone. One that is still there gets a second to be heard. */
+	if (e->was_paused && h->pause > URGENT_PAUSE_TICKS)
+		h->announce_at = e->tick + SECOND_TICKS;
 	follow_term(e, entry);
 	if (h->challenges != lb_read_once32(&entry->challenges))
 		announce_anew(e, entry, 1);

@@ -130,6 +130,29 @@ static void test_another_router_that_ignores_gratuitous_arp_follows(void **state
 	assert_int_not_equal(holder(), first);
 }
 
+static void test_a_holder_that_has_slept_through_a_successor_announces_again(void **state)
+{
+	(void)state;
+	plan.node_count = 2;
+	for (uint32_t ms = 20000; ms < 30000; ms += 2000) {
+		int first;
+
+		begin();
+		site_run(ms);
+		first = holder();
+		site.nodes[first].is_hung = true;
+		site.losses[first] = (struct loss){100, 100, EVERYTHING, 0};
+		site_run(2000);
+		assert_int_equal(site.router_cache[0], !first);
+		node_set_carrier(!first, false);
+		site.losses[first] = (struct loss){0};
+		site.nodes[first].is_hung = false;
+		node_set_carrier(!first, true);
+		site_run(3000);
+		assert_int_equal(holder(), first);
+	}
+}
+
 static void test_standby_that_reaches_all_servers_goes_first(void **state)
 {
 	(void)state;
@@ -564,6 +587,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_standby_that_lacks_a_failing_service_does_not_seem_better, seed),
 	    cmocka_unit_test_setup(test_holder_too_lossy_to_send_its_flows_is_replaced, seed),
 	    cmocka_unit_test_setup(test_another_router_that_ignores_gratuitous_arp_follows, seed),
+	    cmocka_unit_test_setup(test_a_holder_that_has_slept_through_a_successor_announces_again, seed),
 	    cmocka_unit_test_setup(test_standby_that_reaches_all_servers_goes_first, seed),
 	    cmocka_unit_test_setup(test_standby_that_has_just_begun_to_lose_a_servers_frames_does_not_win, seed),
 	    cmocka_unit_test_setup(test_node_that_was_alone_with_the_router_yields, seed),
