@@ -49,6 +49,7 @@ struct election_holder {
 
 struct election_standby {
 	uint64_t heard_ms;     /* the last frame of a holder or a foreign machine, as of the last tick */
+	uint64_t appeared_ms;  /* the first such frame after a silence, or after this node has yielded */
 	uint64_t vouched_ms;   /* when another standby last heard the holder */
 	uint64_t missed_ms;    /* when another one last missed it */
 	uint64_t outbid_ms;    /* the last bid that beat this node's */

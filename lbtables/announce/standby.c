@@ -202,7 +202,7 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 		return false;
 	}
 	if (holds_other_family(e) && !is_homed(entry))
-		return !is_recent(e, a->held_ms, FOLLOWER_LAG_MS);
+		return !is_recent(e, s->appeared_ms, FOLLOWER_LAG_MS);
 	if (!s->outranking_ticks++)
 		s->outranked_ms = e->now_ms;
 	if (is_testing_link(entry, s))
@@ -360,6 +360,8 @@ static bool tick_address(struct election *e, const struct lb_announced *entry, s
 	struct election_address *a = ADDRESS_OF(e, entry);
 	struct election_standby *s = &a->standby;
 
+	if (heard_ms >= s->heard_ms + DEAD_MS)
+		s->appeared_ms = heard_ms;
 	if (s->heard_ms != heard_ms) {
 		s->heard_ms = heard_ms;
 		s->silent_ticks = 0;

@@ -58,6 +58,26 @@ static void test_a_former_holder_waits_until_its_other_family_has_yielded_too(vo
 	assert_int_equal(holder(), first);
 }
 
+static void test_a_former_holder_whose_link_returns_waits_too(void **state)
+{
+	int first, second;
+
+	(void)state;
+	plan.is_tied = true;
+	begin();
+	first = holder();
+	follow(first, first);
+	node_set_carrier(first, false);
+	while (site.router_cache[0] == first)
+		site_step();
+	second = site.router_cache[0];
+	node_set_carrier(first, true);
+	for (int ms = 0; ms < 4 * ELECTION_TICK_MS; ms += STEP_MS) {
+		site_step();
+		assert_int_equal(site.router_cache[0], second);
+	}
+}
+
 static void test_a_dead_holders_address_goes_where_the_other_family_has_gone(void **state)
 {
 	(void)state;
@@ -222,6 +242,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup(test_a_node_relays_only_while_another_one_holds_the_addresses, seed),
 	    cmocka_unit_test_setup(test_a_former_holder_waits_until_its_other_family_has_yielded_too, seed),
+	    cmocka_unit_test_setup(test_a_former_holder_whose_link_returns_waits_too, seed),
 	    cmocka_unit_test_setup(test_a_dead_holders_address_goes_where_the_other_family_has_gone, seed),
 	    cmocka_unit_test_setup(test_a_handover_waits_for_the_other_familys_election, seed),
 	    cmocka_unit_test_setup(test_an_address_stays_where_the_other_family_stays, seed),
