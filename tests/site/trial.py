@@ -57,7 +57,9 @@ def _play(site, play):
 @contextlib.contextmanager
 def _observed(site):
     """Completes the history, also if it stops early."""
-    neighbours = [Neighbour(machine, site.address, site.holder.name) for machine in (site.lab.router, *site.farm.servers)]
+    source, = site.service.get("sources", [site.address])
+    neighbours = [Neighbour(site.lab.router, site.address, site.holder.name)]
+    neighbours += [Neighbour(server, source, site.holder.name) for server in site.farm.servers]
     traffic = Traffic(site.lab.client, site.address, site.server_addresses)
     try:
         yield
