@@ -35,7 +35,7 @@ struct family {
 	struct speaker_shares shares;
 	struct election_facts facts;
 	const bool *awaits_flows;
-	bool is_behind, is_in_doubt, has_silent_router, has_lost_router; /* by the election */
+	bool is_behind, is_in_doubt, has_silent_router, has_lost_router, has_unheard_router; /* by the election */
 	bool has_default_route, had_default_route;
 	bool lacks_held_routes; /* the kernel has refused one as unsupported */
 	uint64_t repair_ms, witnesses_ms;

@@ -12,7 +12,7 @@ enum {
 /* What speaks against the node as the holder of addresses that move together. Tied families have one between them. */
 struct condition {
 	struct offer_count services; /* each missing link counts as an unserved one */
-	bool has_lost_link, has_lost_route, lacks_router, is_in_doubt;
+	bool has_lost_link, has_lost_route, has_unheard_router, lacks_router, is_in_doubt;
 	struct survey_targets targets;
 };
 
@@ -44,6 +44,7 @@ static void add_family(struct condition *to, const struct family *a, uint64_t no
 		to->has_lost_link |= announce_is_within(address->dropped_ms, DROPPED_MS, now_ms);
 	}
 	to->has_lost_route |= a->had_default_route && !a->has_default_route;
+	to->has_unheard_router |= a->has_unheard_router;
 	to->lacks_router |= !a->has_default_route || a->has_silent_router;
 	survey_add_target(&to->targets, a->witnesses.router);
 }
@@ -107,6 +108,7 @@ static void note_facts(struct family *a, const struct condition *condition, stru
 	a->facts.handicap = handicap_of(condition, node);
 	a->facts.has_lost_link = condition->has_lost_link;
 	a->facts.has_lost_route = condition->has_lost_route;
+	a->facts.has_unheard_router = condition->has_unheard_router;
 	a->facts.is_in_doubt = condition->is_in_doubt;
 	a->facts.is_tied = a->offers.is_tied;
 	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
@@ -134,6 +136,7 @@ void fitness_consult_election(struct family *a, const struct family *follower, s
 	a->is_in_doubt = e->is_in_doubt;
 	a->has_silent_router = e->has_silent_router;
 	a->has_lost_router = e->has_lost_router;
+	a->has_unheard_router = e->has_unheard_router;
 	speaker_unlock(a->speaker);
 	if (a->is_behind && !was_behind)
 		dp_log("a peer has a later configuration, so this node gives its IPv%d addresses up; check its way to the managers",

@@ -98,6 +98,7 @@ static void tick_links(struct election *e)
 	e->is_in_doubt = false;
 	e->has_silent_router = false;
 	e->has_lost_router = false;
+	e->has_unheard_router = false;
 	for (struct witness_link *link = e->links; link < e->links + e->link_count; link++) {
 		if (!is_used(e, link)) {
 			witness_pause(link);
@@ -107,6 +108,7 @@ static void tick_links(struct election *e)
 		e->is_in_doubt |= witness_is_in_doubt(link);
 		e->has_silent_router |= witness_has_silent_router(link);
 		e->has_lost_router |= witness_has_lost_router(link);
+		e->has_unheard_router |= witness_has_unheard_router(link);
 	}
 }
 

@@ -20,11 +20,12 @@ struct election_facts {
 	bool is_tied;        /* one node holds all addresses, as with a sync group of keepalived */
 	bool is_waiting;     /* it has started, and lacks some peer's flows */
 	bool is_drained;
-	bool has_lost_link;  /* just now, of an address that it held; also in a family that follows this one */
-	bool is_in_doubt;    /* a link of that family */
-	bool has_lost_route; /* the default one */
-	bool is_alone;       /* it reaches no other node by IP */
-	uint8_t handicap;    /* its unusable servers, its peers with a larger MTU, and more if no default router answers it */
+	bool has_lost_link;      /* just now, of an address that it held; also in a family that follows this one */
+	bool is_in_doubt;        /* a link of that family */
+	bool has_lost_route;     /* the default one */
+	bool has_unheard_router; /* also in a family that follows this one */
+	bool is_alone;           /* it reaches no other node by IP */
+	uint8_t handicap;        /* its unusable servers, its peers with a larger MTU, and more if no default router answers it */
 	struct standing_revision revision;
 };
 
@@ -90,7 +91,7 @@ struct election {
 	uint32_t place_be; /* the VTEP of the node that holds the tied addresses; 0: none, or this node is about to relieve it */
 	bool took_over;    /* from another node */
 	bool is_competing; /* for another node's address */
-	bool is_behind, is_in_doubt, has_silent_router, has_lost_router;
+	bool is_behind, is_in_doubt, has_silent_router, has_lost_router, has_unheard_router;
 
 	struct election_facts facts;
 	struct standing_lag lag;

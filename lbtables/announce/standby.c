@@ -73,10 +73,18 @@ static uint8_t holder_readiness(const struct election *e, const struct lb_announ
 	return entry->holder_readiness;
 }
 
+/* A node that has never heard its router is no better than a holder that has lost its own. */
+static int own_rank(const struct election *e, const struct lb_announced *entry)
+{
+	const uint8_t shared = e->facts.has_unheard_router ? entry->holder_unserved & STANDING_LOST_ROUTE : 0;
+
+	return rank(e, e->readiness, entry->unserved | shared);
+}
+
 /* Rule 4. */
 static bool outranks_holder(const struct election *e, const struct lb_announced *entry, struct ties ties)
 {
-	const int lead = rank(e, e->readiness, entry->unserved) - rank(e, holder_readiness(e, entry), entry->holder_unserved);
+	const int lead = own_rank(e, entry) - rank(e, holder_readiness(e, entry), entry->holder_unserved);
 
 	if (entry->holder_has_other_key)
 		return false;

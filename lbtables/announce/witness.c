@@ -315,6 +315,11 @@ bool witness_has_lost_router(const struct witness_link *link)
 	return witness_has_silent_router(link) && link->had_router;
 }
 
+bool witness_has_unheard_router(const struct witness_link *link)
+{
+	return link->router && !link->had_router;
+}
+
 bool witness_has_lost_nodes(const struct witness_link *link)
 {
 	return link->exchanged_ms && link->silent_nodes_ticks >= LOST_TICKS;

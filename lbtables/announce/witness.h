@@ -88,6 +88,8 @@ bool witness_has_lost_all(const struct witness_link *link);
 /* The router is silent if it does not answer, and lost if it once did. */
 bool witness_has_silent_router(const struct witness_link *link);
 bool witness_has_lost_router(const struct witness_link *link);
+/* The link has a router, and none has answered this daemon yet. */
+bool witness_has_unheard_router(const struct witness_link *link);
 bool witness_has_lost_nodes(const struct witness_link *link);
 /* How many other nodes miss a holder now. */
 uint32_t witness_count_missing(const struct witness_link *link, uint64_t now_ms);

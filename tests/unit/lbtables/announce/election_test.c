@@ -238,6 +238,21 @@ static void test_node_that_was_alone_with_the_router_yields(void **state)
 	assert_int_equal(holder(), first);
 }
 
+static void test_standby_that_restarts_beside_a_dead_router_moves_nothing(void **state)
+{
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	site.losses[ROUTER] = (struct loss){100, 100, EVERYTHING, 0};
+	site_run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+	node_start((first + 1) % NODES);
+	site_run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+}
+
 static void test_holder_whose_neighbours_cannot_resolve_it_is_replaced(void **state)
 {
 	int first;
@@ -582,6 +597,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_handover_waits_for_a_better_standby_that_stalls, seed),
 	    cmocka_unit_test_setup(test_standbys_that_all_lack_a_server_relieve_the_holder_in_time, seed),
 	    cmocka_unit_test_setup(test_holder_stays_while_copies_go_only_from_it, seed),
+	    cmocka_unit_test_setup(test_standby_that_restarts_beside_a_dead_router_moves_nothing, seed),
 	    cmocka_unit_test_setup(test_holder_whose_neighbours_cannot_resolve_it_is_replaced, seed),
 	    cmocka_unit_test_setup(test_hours_of_loss_at_a_standby_move_no_address, seed),
 	    cmocka_unit_test_setup(test_standby_that_lacks_a_failing_service_does_not_seem_better, seed),

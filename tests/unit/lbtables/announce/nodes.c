@@ -163,6 +163,7 @@ static void tell_facts(int node)
 				       .has_servers = !site.plan.has_only_tasks,
 				       .is_tied = site.plan.is_tied,
 				       .is_drained = n->is_drained,
+				       .has_unheard_router = n->election.has_unheard_router,
 				       .handicap = n->handicap,
 				       .is_alone = site.now_ms > n->started_ms + ALONE_MS,
 				       .revision = revision_of(n->revision)};
