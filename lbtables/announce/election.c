@@ -112,23 +112,32 @@ static void tick_links(struct election *e)
 	}
 }
 
+/* Rule 9: a tied address bears the faults of all links. */
+static uint32_t link_penalties(const struct election *e, const struct lb_announced *entry)
+{
+	const struct witness_link *link = ADDRESS_OF(e, entry)->link;
+	bool has_lost_router = e->has_lost_router;
+	bool is_in_doubt = e->is_in_doubt || e->facts.is_in_doubt;
+
+	if (!is_tied(e, entry)) {
+		has_lost_router = link && witness_has_lost_router(link);
+		is_in_doubt = link && witness_is_in_doubt(link);
+	}
+	return (has_lost_router ? STANDING_LOST_ROUTE : 0U) | (is_in_doubt ? STANDING_IN_DOUBT : 0U);
+}
+
 /* Rule 4. */
 static uint8_t unserved_of(const struct election *e, const struct lb_announced *entry)
 {
-	const struct election_address *a = ADDRESS_OF(e, entry);
-	uint32_t unserved = a->offer.unserved;
+	uint32_t unserved = ADDRESS_OF(e, entry)->offer.unserved;
 
 	if (unserved > STANDING_UNSERVED_MAX)
 		unserved = STANDING_UNSERVED_MAX;
-	if (e->facts.has_lost_route || (a->link && witness_has_lost_router(a->link)))
+	if (e->facts.has_lost_route)
 		unserved |= STANDING_LOST_ROUTE;
 	if (e->is_behind && !is_homed(entry))
 		unserved |= STANDING_BEHIND;
-	if ((e->is_in_doubt || e->facts.is_in_doubt) && is_tied(e, entry))
-		unserved |= STANDING_IN_DOUBT;
-	if (a->link && witness_is_in_doubt(a->link))
-		unserved |= STANDING_IN_DOUBT;
-	return (uint8_t)unserved;
+	return (uint8_t)(unserved | link_penalties(e, entry));
 }
 
 static bool is_cut_off(struct election *e, const struct lb_announced *entry)

@@ -39,7 +39,7 @@ class Site:
         self.nodes = [self.make_node(host) for host in lab.hosts]
         self.farm = Farm(lab)
         for number, address in enumerate(self.server_addresses, 1):
-            server = self.farm.add(f"server{number}")
+            server = self.farm.add(f"server{number}", plan.server_place)
             start_server(lab.host(number) if plan.on_nodes else server, address, number)
             if plan.forward == "dr" and not plan.on_nodes:
                 start_server(server.prepare("dr", vip=self.address), self.address, number)
@@ -52,7 +52,9 @@ class Site:
             service["on_down"] = "reset"
         service["sources"] = [self.plan.server_address(address) for address in service["sources"]]
         service["addresses"] = [self.plan.service_address(address) for address in service["addresses"]]
-        if self.plan.family == "6-to-4":
+        if self.plan.two_links:
+            mesh["floating"] = service["sources"]
+        elif self.plan.family == "6-to-4":
             service["addresses"] += service["sources"]
         if self.plan.forward == "dr":
             service.update(forward="dr", scheduler="rr")  # a hash would find the server without the flow

@@ -4,6 +4,7 @@ import dataclasses
 import random
 
 from lab.machine import twin
+from lab.servers import NETWORKS
 from lab.tools import BUILD
 
 LAYOUTS = ("cluster", "pair")
@@ -20,6 +21,7 @@ class Plan:
     family: str = "4"
     forward: str = "fullnat"
     on_nodes: bool = False
+    two_links: bool = False
     reset: bool = False
     batches: bool = False
     suppression: bool = False
@@ -41,7 +43,12 @@ class Plan:
     def service_address(self, ipv4):
         return ipv4 if self.family == "4" else twin(ipv4)
 
+    @property
+    def server_place(self):
+        return "inner" if self.two_links else "link"
+
     def server_address(self, ipv4):
+        ipv4 = ipv4.replace(NETWORKS["link"], NETWORKS[self.server_place])
         return ipv4 if self.family == "6-to-4" else self.service_address(ipv4)
 
     def node_address(self, ipv4):

@@ -249,6 +249,18 @@ def tied_families(site):
         suffer(site, "the holder is cut off", DEATH, faults.loss(site, site.holder), BRIEF_S)
 
 
+@scene(two_links=True)
+def one_link_lost(site):
+    """The servers are on a second link. The holder loses the router but not another neighbour, and then the whole first link."""
+    neighbour = site.farm.add("neighbour")
+    for node in site.nodes:
+        node.host.run(f"ip neighbour replace {site.plan.service_address(neighbour.ip)} dev {node.host.uplink} use")
+    with event(site, "the holder loses the router", LOSSY), faults.loss(site, site.holder, peer="router"):
+        wait_for(lambda: site.holder.role(site.address) == "standby", LONG_S, "the holder is relieved")
+    time.sleep(2 * BRIEF_S)  # TCP's backoff must not reach into the next fault
+    suffer(site, "the holder's first link is cut off", DEATH, faults.loss(site, site.holder), BRIEF_S)
+
+
 @scene(layouts=("cluster",), family="6-to-4")
 def one_family_lost(site):
     """IPv6 clients reach IPv4 servers. Each standby in turn loses only IPv6, and must not win. Then the holder does."""
