@@ -178,7 +178,7 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 	if (d6 && !lb_open_families(d6, &d->flow.conn, server))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	forward = lb_open_translate(d, server, LB_ENV_HAIRPIN(env));
-	if (forward == LB_FORWARD_LOCAL && lb_port_is_from_node(env, d))
+	if (forward == LB_FORWARD_LOCAL && (lb_port_is_from_node(env, d) || lb_port_is_from_peer(env, d)))
 		d->flow.conn.word &= ~(uint64_t)LB_CONN_LOCAL;
 	d->flow.conn.word |= d->state & lb_conn_awaited(&d->flow.conn);
 	options = lb_conn_options(env, d->flow.conn.word);

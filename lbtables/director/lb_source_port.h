@@ -3,6 +3,7 @@
 #define FL_LBTABLES_DIRECTOR_LB_SOURCE_PORT_H
 /* Finds a new flow's source port: a free one, or one whose flow has ended. */
 #include "lbtables/director/lb_proxy.h"
+#include "lbtables/frontend/lb_client6.h"
 
 enum {
 	LB_PORT_PROBES = 64,
@@ -33,6 +34,23 @@ lb_cold int lb_port_is_from_node(struct lb_env *env, const struct lb_directed *d
 	if (client_be == d->flow.conn.to_addrs >> 32) /* also if a former holder has relayed the packet */
 		return 1;
 	return LB_ENV_ROUTED(env) && lb_is_machines_address(director, client_be);
+}
+
+/*
+ * The same source is for a container that another node masquerades. That node's own sockets and checks go straight to the server,
+ * and may use the same port. The servers of a service with a shared source do not expect the client's address.
+ */
+lb_cold int lb_port_is_from_peer(struct lb_env *env, const struct lb_directed *d)
+{
+	const struct lb_config *config = env && d ? lb_env_config(env) : (const struct lb_config *)0;
+	uint32_t options;
+
+	if (!config || !d->opening || d->placed || LB_ENV_HAIRPIN(env))
+		return 0;
+	options = lb_conn_options(env, d->flow.conn.word);
+	if (!(options & LB_POOL_BY_ARP) || !(options >> LB_POOL_LAST_SHARE_SHIFT))
+		return 0;
+	return lb_client_is_node(env, config, (uint32_t)d->flow.conn.addrs);
 }
 
 /* That source, as an entry has it. */

@@ -35,6 +35,12 @@ lb_cold uint32_t lb_client6_flags(struct lb_env *env)
 	return entry ? lb_read_once32(&entry->flags) : 0;
 }
 
+/* Does the current packet come from one of the nodes? source_be: in IPv4. */
+lb_inline bool lb_client_is_node(struct lb_env *env, const struct lb_config *config, uint32_t source_be)
+{
+	return LB_ENV_IPV6(env) ? lb_client6_flags(env) & LB_ADDRESS6_NODE : lb_via_find(env, config, source_be, source_be);
+}
+
 /* The client's prefix in 32 bits, the same on every node. A collision makes two prefixes share a task or a limit. */
 lb_cold uint32_t lb_client6_prefix(struct lb_env *env, uint32_t prefix)
 {

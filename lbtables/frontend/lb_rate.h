@@ -101,7 +101,7 @@ lb_cold int lb_rate_charge(struct lb_env *env, uint32_t ring_index, uint32_t sou
 		return 1;
 	key = (uint64_t)ring->service << 32 | lb_rate_key(env, ring_index, LB_PEEK(settings->rate_prefix), source_be);
 	return lb_rate_add(env, lb_flow_hash_words(config->key, key, config->table_key), (int64_t)syns * (LB_RATE_SECOND / rate)) ||
-	       (LB_ENV_IPV6(env) ? lb_client6_flags(env) & LB_ADDRESS6_NODE : lb_via_find(env, config, source_be, source_be));
+	       lb_client_is_node(env, config, source_be);
 }
 
 /* Does the port's service have a limit? The fast path leaves such SYNs to the whole decision. */

@@ -171,6 +171,20 @@ class ContainersTest(Moving, unittest.TestCase):
         for host in self.lab.hosts:
             wait_for(lambda host=host: not self.active(host), WAIT_S, f"{host.name} counts no connection")
 
+    def test_standby_and_its_container_may_use_the_same_port(self):
+        """The node's own sockets and checks go straight to the server, so netfilter sees no clash with the container's."""
+        nodes = [{"name": host.name, "vtep": host.ip, "addresses": in_both(host.ip)} for host in self.lab.hosts]
+        self.start_all(self.mesh() | {"nodes": nodes})
+        holder, standby = self.holder()
+        container = self.containers[self.lab.hosts.index(standby)]
+        ways = {"container": (container, FRONT), "node": (standby, holder.ip)}
+        made = {name: self.enterContext(Connections(machine, PORTS["fullnat"])) for name, (machine, _) in ways.items()}
+        for first_port, order in ((20000, ("container", "node")), (20100, ("node", "container"))):
+            for name in order:
+                _, address = ways[name]
+                made[name].open(in_both(address), 8, source_ports=range(first_port, first_port + 4))
+        self.judge(made)
+
     def test_stateful_firewall_follows_a_routed_container(self):
         holder, other = self.holder()
         container = self.containers[self.lab.hosts.index(holder)]
