@@ -13,6 +13,7 @@ enum {
 	REFRESH_MS = 2900,   /* asking keeps the kernel's neighbour entries fresh, and some sysctls send no event */
 	REFRESH_BATCH = 512, /* servers in one call, unless an event asks for all */
 	REST_FACTOR = 10,    /* a storm of events takes at most a tenth of the daemon's time */
+	GRACE_MS = 2000,     /* for a route that has vanished; longer than a takeover */
 };
 
 static void set_bit(uint64_t *bits, uint32_t index, bool value)
@@ -69,7 +70,7 @@ static bool depends_on_packet(struct dataplane *dp, const struct lb_server *s, s
 }
 
 /* NULL: the interface has gone meanwhile. */
-static struct server_hop *find_hop(struct dataplane *dp, uint32_t ifindex, struct ip_address address)
+static struct server_hop *find_link(struct dataplane *dp, uint32_t ifindex)
 {
 	struct server_hop *hop = &dp->servers.routes.hop;
 
@@ -78,6 +79,15 @@ static struct server_hop *find_hop(struct dataplane *dp, uint32_t ifindex, struc
 		if (uplink_read_by_index(ifindex, &hop->link))
 			return NULL;
 	}
+	return hop;
+}
+
+static struct server_hop *find_hop(struct dataplane *dp, uint32_t ifindex, struct ip_address address)
+{
+	struct server_hop *hop = find_link(dp, ifindex);
+
+	if (!hop)
+		return NULL;
 	if (!ip_address_equals(hop->address, address))
 		hop->is_resolved = !hop->link.raw && !neighbours_mac(dp->neighbours, address, ifindex, hop->mac);
 	hop->address = address;
@@ -114,7 +124,18 @@ static void follow_entry(struct dataplane *dp, const struct lb_server *s, struct
 		route->prefix = entry.prefix > least ? entry.prefix : least;
 }
 
-void server_routes_add(struct dataplane *dp, uint32_t id)
+static bool is_running(struct dataplane *dp, uint32_t ifindex)
+{
+	const struct server_hop *hop = ifindex ? find_link(dp, ifindex) : NULL;
+
+	return hop && hop->link.is_running;
+}
+
+/*
+ * A network manager that reloads removes a link's routes for a moment. Without them the node would refuse clients, and forget their
+ * affinity. So with has_grace a server keeps its last next hop, although it counts as unreachable.
+ */
+static void follow_route(struct dataplane *dp, uint32_t id, bool has_grace)
 {
 	const struct lb_director_tables *t = &dp->maps.tables.director;
 	struct lb_server *s = &t->servers[id];
@@ -145,9 +166,17 @@ void server_routes_add(struct dataplane *dp, uint32_t id)
 		if (ip_address_is6(to) && t->ipv6.servers)
 			director_set_route6(&t->ipv6.servers[id], &hop->address.in6, &found.source.in6);
 	}
-	director_set_route(s, &route);
+	if (has_grace && !route.ifindex && err == -ENETUNREACH && is_running(dp, s->ifindex))
+		dp->servers.routes.awaits_route = true;
+	else
+		director_set_route(s, &route);
 	set_bit(dp->servers.routes.unreachable, id,
 		!route.ifindex || (hop && !(hop->link.is_running && (hop->is_resolved || hop->link.raw))));
+}
+
+void server_routes_add(struct dataplane *dp, uint32_t id)
+{
+	follow_route(dp, id, false);
 }
 
 static void read_routing(struct dataplane *dp)
@@ -223,14 +252,17 @@ void server_routes_work(struct dataplane *dp, bool heard)
 	const uint64_t now_ms = dp_now_ms(), used_ns = dp_clock_ns(CLOCK_THREAD_CPUTIME_ID);
 	uint32_t id, done = 0;
 
-	r->stale |= heard;
+	r->stale |= heard || r->awaits_route;
 	if ((!r->stale && !r->next_id && now_ms - r->routed_ms < REFRESH_MS) || now_ms < r->rested_ms)
 		return;
+	if (!r->awaits_route)
+		r->grace_ends_ms = now_ms + GRACE_MS;
+	r->awaits_route = false;
 	read_routing(dp);
 	for (id = r->stale ? 1 : r->next_id ?: 1; id < LB_SERVERS_MAX && (r->stale || done < REFRESH_BATCH); id++) {
 		if (dp->maps.tables.director.servers[id].state == LB_SERVER_FREE)
 			continue;
-		server_routes_add(dp, id);
+		follow_route(dp, id, now_ms < r->grace_ends_ms);
 		done++;
 	}
 	r->next_id = id % LB_SERVERS_MAX;

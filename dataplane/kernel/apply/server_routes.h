@@ -20,10 +20,11 @@ struct server_routes {
 	struct dp_substitute *substitutes;
 	uint32_t substitute_count;
 	struct server_hop hop;
-	uint64_t routed_ms, rested_ms;
-	uint64_t sources; /* a digest of all that the mesh says about them */
-	uint32_t next_id; /* where the refresh goes on; 0: none runs */
-	bool stale;       /* something has changed since the routes were read */
+	uint64_t routed_ms, rested_ms, grace_ends_ms;
+	uint64_t sources;  /* a digest of all that the mesh says about them */
+	uint32_t next_id;  /* where the refresh goes on; 0: none runs */
+	bool stale;        /* something has changed since the routes were read */
+	bool awaits_route; /* some server keeps the next hop of a route that has vanished */
 };
 
 /* In an apply, in this order. The first returns 0 or -ENOMEM. */
