@@ -73,9 +73,10 @@ struct election_address {
 };
 
 struct election_handover {
-	uint64_t bid_ms;    /* the last bid for an address of this node, by a standby that hears it */
-	uint64_t taken_ms;  /* when this node last relieved a holder that sends it copies */
-	uint32_t former_be; /* that holder's VTEP */
+	uint64_t bid_ms;      /* the last bid for an address that this node holds, or has just given up */
+	uint64_t taken_ms;    /* when this node last replaced a holder that sends it copies */
+	uint32_t former_be;   /* that holder's VTEP */
+	uint32_t patience_ms; /* for its last copies */
 };
 
 /* The caller zeroes it, and keeps the first part current. */

@@ -6,6 +6,9 @@ enum {
 	HANDOVER_MS = 500,     /* from a bid until both families have moved, and the last scan has begun */
 	LAST_FLOW_MS = 5,      /* after a takeover, until the former holder relays */
 	LAST_COPIES_MS = 1000, /* it may have died just then */
+	/* Clients have already waited for a holder that was silent. */
+	LAST_COPIES_AFTER_SILENCE_MS = 300,
+	SUCCESSION_MS = 1500, /* after a holder has given an address up, until a standby has it */
 };
 
 /* The address may be this node's by other means: an interface has it, or a route attracts it. */
@@ -38,9 +41,8 @@ bool election_relays(const struct election *e)
 void handover_hear(struct election *e, const struct lb_heard *heard)
 {
 	const struct lb_announced *entry = &e->table->entries[heard->entry];
-	const bool bids_against_live_holder = (heard->query.flags & (LB_QUERY_BIDS | LB_QUERY_MISSES)) == LB_QUERY_BIDS;
 
-	if (bids_against_live_holder && is_recent(e, ADDRESS_OF(e, entry)->held_ms, HANDOVER_MS))
+	if ((heard->query.flags & LB_QUERY_BIDS) && is_recent(e, ADDRESS_OF(e, entry)->held_ms, SUCCESSION_MS))
 		e->handover.bid_ms = heard->at_ms;
 }
 
@@ -52,9 +54,14 @@ uint64_t election_hands_over_until(const struct election *e)
 void handover_take(struct election *e, const struct lb_announced *entry)
 {
 	const struct standing_peer *peer = standing_peer(&e->peers, entry->holder_vtep_be);
+	const bool is_silent = !hears_holder(e, entry);
 
-	if (is_homed(entry) || !hears_holder(e, entry) || !peer || !is_recent(e, peer->copied_ms, STANDING_FRESH_MS))
+	if (is_homed(entry) || !peer)
 		return;
+	/* Only a copy from within the silence proves that the holder lives. */
+	if (!is_recent(e, peer->copied_ms, is_silent ? OVERDUE_MS : STANDING_FRESH_MS))
+		return;
+	e->handover.patience_ms = is_silent ? LAST_COPIES_AFTER_SILENCE_MS : LAST_COPIES_MS;
 	e->handover.former_be = peer->vtep_be;
 	e->handover.taken_ms = e->now_ms;
 }
@@ -70,7 +77,7 @@ bool election_awaits_last_copies(const struct election *e, uint64_t now_ms)
 {
 	const struct standing_peer *former = standing_peer(&e->peers, e->handover.former_be);
 
-	if (!former || former->has_no_daemon || !announce_is_within(e->handover.taken_ms, LAST_COPIES_MS, now_ms))
+	if (!former || former->has_no_daemon || !announce_is_within(e->handover.taken_ms, e->handover.patience_ms, now_ms))
 		return false;
 	return former->copied_ms < e->handover.taken_ms + LAST_FLOW_MS;
 }

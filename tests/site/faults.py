@@ -20,6 +20,7 @@ FRAMES = {
 }
 DIRECTIONS = ("in", "out", "in and out")
 UNUSED_ADDRESS = "10.99.0.253"
+RELOAD_S = 0.06  # long enough for the daemon to notice, and for a new client to arrive
 
 
 @contextmanager
@@ -71,6 +72,25 @@ def no_address(site, node):
     yield site.note(f"  {node} loses its address {address}")
     host.run(f"{ip} address add {address} dev {host.uplink} {options} && {ip} route replace {route}")
     site.note(f"  {node} has its address")
+
+
+@contextmanager
+def network_reloaded(site, node):
+    """As by `netplan apply`: the uplink lacks all addresses and routes for a moment."""
+    host = node.host
+    repairs = [f"address add {host.ip}/24 broadcast + dev {host.uplink}", f"route replace default via {site.lab.router.ip}"]
+    if site.lab.ipv6:
+        repairs += [f"address add {host.ip6}/64 dev {host.uplink} nodad", f"route replace default via {site.lab.router.ip6}"]
+    batch = "\n".join(repairs)
+    host.run(f"ip address flush dev {host.uplink} scope global && sleep {RELOAD_S} && echo '{batch}' | ip -batch -")
+    yield site.note(f"  {node}'s uplink has been configured anew")
+
+
+@contextmanager
+def qdisc_deleted(site, node):
+    """The daemon must attach its filters again."""
+    node.host.run(f"tc qdisc delete dev {node.host.uplink} clsact")
+    yield site.note(f"  {node}'s uplink loses its tc filters")
 
 
 @contextmanager

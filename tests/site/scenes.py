@@ -88,6 +88,14 @@ def holder_interrupted(site):
             suffer(site, f"the holder: {fault.__name__}", DEATH, fault(site, site.holder), seconds)
 
 
+@scene(family="6-to-4")
+def holder_reconfigured(site):
+    """A network manager reloads on the holder. A traffic shaper removes its data plane, which leaves it deaf until the repair."""
+    for _ in range(3):
+        suffer(site, "the holder's network is reloaded", ORDERLY, faults.network_reloaded(site, site.holder), 0)
+        suffer(site, "the holder loses its filters", DEATH, faults.qdisc_deleted(site, site.holder), 0)
+
+
 @scene()
 def holder_lossy(site):
     """The holder's link loses 30 % of its frames."""

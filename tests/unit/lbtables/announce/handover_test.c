@@ -237,6 +237,47 @@ static void test_the_successor_of_a_dead_holder_awaits_no_copies(void **state)
 	assert_false(election_awaits_last_copies(&site.nodes[holder()].election, site.now_ms));
 }
 
+/* The holder gives the address up without a word, and goes on copying. Runs until the moment in which the router follows. */
+static const struct election *interrupt(int first)
+{
+	node_set_carrier(first, false);
+	site_step();
+	node_set_carrier(first, true);
+	site.nodes[first].is_drained = true;
+	while (site.router_cache[0] == first)
+		site_step();
+	return &site.nodes[site.router_cache[0]].election;
+}
+
+static void test_the_successor_of_an_interrupted_holder_awaits_its_copies(void **state)
+{
+	const struct election *successor;
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	successor = interrupt(first);
+	assert_true(election_awaits_last_copies(successor, site.now_ms));
+	assert_true(election_hands_over_until(&site.nodes[first].election) > site.now_ms);
+	site_run(ELECTION_TICK_MS + 2 * STEP_MS);
+	assert_false(election_awaits_last_copies(successor, site.now_ms));
+}
+
+static void test_the_wait_after_a_silence_is_short(void **state)
+{
+	const struct election *successor;
+	int first;
+
+	(void)state;
+	begin();
+	first = holder();
+	successor = interrupt(first);
+	node_power_off(first);
+	site_run(300 + STEP_MS);
+	assert_false(election_awaits_last_copies(successor, site.now_ms));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -251,6 +292,8 @@ int main(void)
 	    cmocka_unit_test_setup(test_a_successor_awaits_the_last_copies_for_a_second_at_most, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_no_copies_of_a_daemon_that_has_ended, seed),
 	    cmocka_unit_test_setup(test_the_successor_of_a_dead_holder_awaits_no_copies, seed),
+	    cmocka_unit_test_setup(test_the_successor_of_an_interrupted_holder_awaits_its_copies, seed),
+	    cmocka_unit_test_setup(test_the_wait_after_a_silence_is_short, seed),
 	};
 	const int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
