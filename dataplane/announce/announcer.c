@@ -36,7 +36,7 @@ enum {
 struct announcer {
 	struct family *families[2]; /* IPv4, IPv6; NULL: no address of it is announced */
 	uint32_t skipped;           /* as last logged */
-	uint32_t place_be;          /* for struct speaker_shares */
+	struct speaker *speaker;
 };
 
 __attribute__((format(printf, 3, 4))) static void say(const struct family *a, uint32_t i, const char *format, ...)
@@ -107,7 +107,7 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 	if (entry->ifindex != address->filtered)
 		leave_group(a->pinned, i);
 	address->source = a->nd ? ip_address_of6(link.source) : ip_address_of4((struct in_addr){link.source_be});
-	e = speaker_lock(a->speaker);
+	e = speaker_lock(a->speaker, a->ipv6);
 	e->addresses[i].offer.source_be = link.source_be;
 	if (a->pinned.ipv6)
 		a->pinned.ipv6->addresses[i].source = address6_pack(&link.source);
@@ -182,14 +182,12 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	address->contested = contested;
 }
 
-static void work(struct family *a, const struct family *follower, bool links_changed, struct announcing_node node)
+static void observe(struct family *a, bool links_changed, struct announcing_node node)
 {
 	const uint64_t now_ms = dp_now_ms();
-	const bool repairs = links_changed || now_ms >= a->repair_ms;
-	const bool forwards = a->nd && routes6_node_forwards();
 
-	speaker_take_event(a->speaker);
-	if (repairs) {
+	a->repairs = links_changed || now_ms >= a->repair_ms;
+	if (a->repairs) {
 		a->repair_ms = now_ms + REPAIR_MS;
 		follow_links(a);
 		follow_cutter(a);
@@ -198,9 +196,17 @@ static void work(struct family *a, const struct family *follower, bool links_cha
 		a->witnesses_ms = now_ms + WITNESSES_MS;
 		a->has_default_route = witnesses_find(&a->witnesses, node.neighbours, a->speaker, a->nd);
 	}
-	fitness_consult_election(a, follower, node, now_ms);
+	fitness_take_stock(a);
+}
+
+static void work(struct family *a, const struct family *partner, struct announcing_node node)
+{
+	const uint64_t now_ms = dp_now_ms();
+	const bool forwards = a->nd && routes6_node_forwards();
+
+	fitness_consult_election(a, partner, node, now_ms);
 	for (uint32_t i = 0; i < a->table->count; i++) {
-		const int err = announce_routing_follow(a, i, forwards, repairs);
+		const int err = announce_routing_follow(a, i, forwards, a->repairs);
 
 		if (err && err != a->addresses[i].route_error)
 			say(a, i, "cannot change its route: %s", strerror(-err));
@@ -213,12 +219,17 @@ void announcer_work(struct announcer *announcer, bool links_changed, struct anno
 {
 	struct sync_fitness fitness = {.mtu = node.mtu};
 
-	for (int ipv6 = 1; announcer && ipv6 >= 0; ipv6--) {
+	if (announcer)
+		speaker_take_event(announcer->speaker);
+	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++)
+		if (announcer->families[ipv6])
+			observe(announcer->families[ipv6], links_changed, node);
+	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++) {
 		struct family *a = announcer->families[ipv6];
 
 		if (!a)
 			continue;
-		work(a, !ipv6 && a->shares.place_be ? announcer->families[1] : NULL, links_changed, node);
+		work(a, a->shares.ties_families ? announcer->families[!ipv6] : NULL, node);
 		fitness_add(a, &fitness);
 	}
 	sync_board_set_fitness(node.board, fitness);
@@ -262,7 +273,7 @@ static void remove_unlisted(struct family *a, const struct announce_list *list)
 			continue;
 		announce_routing_remove(a->pinned, i);
 		leave_group(a->pinned, i);
-		speaker_lock(a->speaker);
+		speaker_lock(a->speaker, a->ipv6);
 		*entry = (struct lb_announced){0};
 		if (a->pinned.ipv6)
 			a->pinned.ipv6->addresses[i] = (struct lb_announced6){0};
@@ -299,7 +310,7 @@ static void close_family(struct family *a)
 {
 	if (!a)
 		return;
-	speaker_stop(a->speaker);
+	speaker_remove_family(a->speaker, a->ipv6);
 	free(a->offers.at);
 	free(a->witnesses.of_nodes);
 	pinned_announce_unmap(a->pinned);
@@ -324,7 +335,7 @@ static int load_nd(struct family *a, const char *pin_dir, const char *path)
 	return bpf_map__set_pin_path(a->nd->maps.fl_announced6, path) ?: verifier_load(a->nd->obj, pin_dir);
 }
 
-static int open_family(const char *pin_dir, bool ipv6, int events, struct family **out)
+static int open_family(const char *pin_dir, bool ipv6, struct speaker *speaker, struct family **out)
 {
 	struct family *a = calloc(1, sizeof(*a));
 	char path[PATH_MAX];
@@ -332,6 +343,8 @@ static int open_family(const char *pin_dir, bool ipv6, int events, struct family
 
 	if (!a)
 		return -ENOMEM;
+	a->ipv6 = ipv6;
+	a->speaker = speaker;
 	pinned_announce_path(pin_dir, ipv6, path);
 	err = ipv6 ? load_nd(a, pin_dir, path) : load_arp(a, pin_dir, path);
 	if (!err) {
@@ -340,7 +353,7 @@ static int open_family(const char *pin_dir, bool ipv6, int events, struct family
 		a->inward_program = bpf_program__fd(ipv6 ? a->nd->progs.fl_inward6 : a->arp->progs.fl_inward);
 		a->pinned = pinned_announce_map(pin_dir, ipv6);
 		a->table = a->pinned.table;
-		err = a->table ? speaker_start(a->pinned, bpf_map__fd(queue), events, &a->speaker) : -errno;
+		err = a->table ? speaker_add_family(speaker, a->pinned, bpf_map__fd(queue)) : -errno;
 	}
 	if (err) {
 		close_family(a);
@@ -385,7 +398,7 @@ static uint16_t cluster_of(const struct dp_mesh *mesh)
 	return (uint16_t)lb_flow_hash_words(key, 0, 0);
 }
 
-static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_dir, const struct announce_list *list, int events)
+static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_dir, const struct announce_list *list)
 {
 	const uint32_t first = ipv6 ? list->ipv4_count : 0, end = ipv6 ? list->count : list->ipv4_count;
 	struct family **family = &announcer->families[ipv6], *a;
@@ -398,12 +411,12 @@ static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_
 		detach_family(pin_dir, ipv6);
 		return 0;
 	}
-	err = *family ? 0 : open_family(pin_dir, ipv6, events, family);
+	err = *family ? 0 : open_family(pin_dir, ipv6, announcer->speaker, family);
 	if (err)
 		return err;
 	a = *family;
 	remove_unlisted(a, list);
-	e = speaker_lock(a->speaker);
+	e = speaker_lock(a->speaker, a->ipv6);
 	a->table->vtep_be = list->mesh.vtep.s_addr;
 	a->table->cluster = cluster_of(&list->mesh);
 	a->table->skipped = list->skipped;
@@ -415,9 +428,21 @@ static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_
 	a->facts.node_count = list->mesh.peer_count;
 	a->awaits_flows = list->awaits_flows;
 	a->shares.director = list->director ? list->director->director : NULL;
-	a->shares.place_be = list->mesh.ties_families && list->ipv4_count ? &announcer->place_be : NULL;
+	a->shares.ties_families = list->mesh.ties_families;
 	err = offers_set(&a->offers, a->pinned, list) ?: witnesses_set_nodes(&a->witnesses, &list->mesh);
 	witnesses_list_servers(&a->witnesses, &list->mesh);
+	return err;
+}
+
+static int open_announcer(int events, struct announcer **out)
+{
+	struct announcer *announcer = calloc(1, sizeof(*announcer));
+	const int err = announcer ? speaker_start(events, &announcer->speaker) : -ENOMEM;
+
+	if (err)
+		free(announcer);
+	else
+		*out = announcer;
 	return err;
 }
 
@@ -433,23 +458,26 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		return 0;
 	}
 	if (!*announcer)
-		*announcer = calloc(1, sizeof(**announcer));
-	if (!*announcer)
-		return error_set(error, -ENOMEM, "out of memory");
+		err = open_announcer(node.events, announcer);
+	if (err)
+		return error_set(error, err, "cannot start the election of announced addresses: %s", strerror(-err));
 	if (list->skipped && list->skipped != (*announcer)->skipped)
 		dp_log("the highest %u addresses are not announced: the limit with %u nodes is %u", list->skipped,
 		       list->mesh.peer_count + 1, list->count);
 	(*announcer)->skipped = list->skipped;
 	for (int ipv6 = 0; ipv6 <= 1 && !err; ipv6++)
-		err = apply_family(*announcer, ipv6, pin_dir, list, node.events);
+		err = apply_family(*announcer, ipv6, pin_dir, list);
 	announcer_work(*announcer, true, node); /* this apply may have added the clsact */
 	return err ? error_set(error, err, "cannot announce addresses: %s", strerror(-err)) : 0;
 }
 
 void announcer_close(struct announcer *announcer)
 {
-	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++)
+	if (!announcer)
+		return;
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
 		close_family(announcer->families[ipv6]);
+	speaker_stop(announcer->speaker);
 	free(announcer);
 }
 

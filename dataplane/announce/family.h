@@ -24,20 +24,22 @@ struct address {
 
 /* The announced addresses of one family. */
 struct family {
+	bool ipv6;
 	struct fl_announce *arp; /* one of these two */
 	struct fl_announce6 *nd;
 	int inward_program;
 	struct pinned_announce pinned;
 	struct lb_announce *table; /* pinned.table */
-	struct speaker *speaker;
+	struct speaker *speaker;   /* the announcer's */
 	struct offers offers;
 	struct witnesses witnesses;
 	struct speaker_shares shares;
 	struct election_facts facts;
 	const bool *awaits_flows;
-	bool is_behind, is_in_doubt, has_silent_router, has_lost_router, has_unheard_router; /* by the election */
+	bool is_behind, is_in_doubt, has_silent_router; /* by the election */
 	bool has_default_route, had_default_route;
 	bool lacks_held_routes; /* the kernel has refused one as unsupported */
+	bool repairs;           /* in this call of announcer_work */
 	uint64_t repair_ms, witnesses_ms;
 	struct address addresses[LB_ANNOUNCED_MAX];
 };

@@ -12,7 +12,7 @@ enum {
 /* What speaks against the node as the holder of addresses that move together. Tied families have one between them. */
 struct condition {
 	struct offer_count services; /* each missing link counts as an unserved one */
-	bool has_lost_link, has_lost_route, has_unheard_router, lacks_router, is_in_doubt;
+	bool has_lost_link, has_lost_route, lacks_router;
 	struct survey_targets targets;
 };
 
@@ -21,7 +21,7 @@ static uint32_t lacks_link(const struct lb_announced *entry)
 	return (entry->methods & LB_ANNOUNCE_ARP) && !entry->ifindex;
 }
 
-static void take_stock(struct family *a)
+void fitness_take_stock(struct family *a)
 {
 	struct offer_count counts[LB_ANNOUNCED_MAX];
 
@@ -44,22 +44,17 @@ static void add_family(struct condition *to, const struct family *a, uint64_t no
 		to->has_lost_link |= announce_is_within(address->dropped_ms, DROPPED_MS, now_ms);
 	}
 	to->has_lost_route |= a->had_default_route && !a->has_default_route;
-	to->has_unheard_router |= a->has_unheard_router;
 	to->lacks_router |= !a->has_default_route || a->has_silent_router;
 	survey_add_target(&to->targets, a->witnesses.router);
 }
 
-static struct condition condition_of(const struct family *a, const struct family *follower, uint64_t now_ms)
+static struct condition condition_of(const struct family *a, const struct family *partner, uint64_t now_ms)
 {
 	struct condition condition = {.targets = a->witnesses.servers};
 
 	add_family(&condition, a, now_ms);
-	if (!follower)
-		return condition;
-	add_family(&condition, follower, now_ms);
-	/* An election knows these of its own family's witnesses. */
-	condition.has_lost_route |= follower->has_lost_router;
-	condition.is_in_doubt = follower->is_in_doubt;
+	if (partner)
+		add_family(&condition, partner, now_ms);
 	return condition;
 }
 
@@ -108,26 +103,22 @@ static void note_facts(struct family *a, const struct condition *condition, stru
 	a->facts.handicap = handicap_of(condition, node);
 	a->facts.has_lost_link = condition->has_lost_link;
 	a->facts.has_lost_route = condition->has_lost_route;
-	a->facts.has_unheard_router = condition->has_unheard_router;
-	a->facts.is_in_doubt = condition->is_in_doubt;
 	a->facts.is_tied = a->offers.is_tied;
 	a->facts.is_waiting = a->awaits_flows && *a->awaits_flows;
 	a->shares.board = node.board;
 	a->shares.targets = surveys ? condition->targets : (struct survey_targets){0};
 }
 
-void fitness_consult_election(struct family *a, const struct family *follower, struct announcing_node node, uint64_t now_ms)
+void fitness_consult_election(struct family *a, const struct family *partner, struct announcing_node node, uint64_t now_ms)
 {
-	struct election *e = speaker_lock(a->speaker);
+	struct election *e = speaker_lock(a->speaker, a->ipv6);
 	const bool was_behind = a->is_behind;
-	struct condition condition;
+	const struct condition condition = condition_of(a, partner, now_ms);
 
-	take_stock(a);
-	condition = condition_of(a, follower, now_ms);
 	note_facts(a, &condition, node);
 	tell_offers(a, condition.services, e);
 	election_set_facts(e, &a->facts, now_ms);
-	speaker_share(a->speaker, a->shares);
+	speaker_share(a->speaker, a->ipv6, a->shares);
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		a->addresses[i].exports = election_exports(e, i, a->table->entries[i].routes & ROUTE_EXPORTED);
 		a->addresses[i].has_no_witness = e->addresses[i].link && witness_has_lost_all(e->addresses[i].link);
@@ -135,8 +126,6 @@ void fitness_consult_election(struct family *a, const struct family *follower, s
 	a->is_behind = e->is_behind;
 	a->is_in_doubt = e->is_in_doubt;
 	a->has_silent_router = e->has_silent_router;
-	a->has_lost_router = e->has_lost_router;
-	a->has_unheard_router = e->has_unheard_router;
 	speaker_unlock(a->speaker);
 	if (a->is_behind && !was_behind)
 		dp_log("a peer has a later configuration, so this node gives its IPv%d addresses up; check its way to the managers",

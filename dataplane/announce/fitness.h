@@ -5,11 +5,10 @@
 #include "dataplane/announce/announcer.h"
 #include "dataplane/announce/family.h"
 
-/*
- * Tells the election what the driver knows, and takes its results. follower: the other family if its addresses go wherever these
- * do, so that this election must mind its clients too.
- */
-void fitness_consult_election(struct family *a, const struct family *follower, struct announcing_node node, uint64_t now_ms);
+/* Counts the services that the node can serve. Call it for both families before the next one. */
+void fitness_take_stock(struct family *a);
+/* Tells the election what the driver knows, and takes its results. partner: the other family if it is tied to this one. */
+void fitness_consult_election(struct family *a, const struct family *partner, struct announcing_node node, uint64_t now_ms);
 /* Adds a family's part to what the node tells its peers. */
 void fitness_add(const struct family *a, struct sync_fitness *fitness);
 #endif

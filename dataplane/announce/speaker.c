@@ -16,19 +16,31 @@
 #include "dataplane/clock.h"
 #include "dataplane/machine/aside.h"
 
-struct speaker {
-	int socket; /* bound to no protocol, so it receives nothing */
+struct speaker_family {
 	int queue;
-	int to_driver;                        /* an eventfd */
 	uint64_t held[LB_ANNOUNCED_MAX / 64]; /* a bit for each entry, as last told */
-	pthread_t thread;
-	pthread_mutex_t lock;
-	pthread_cond_t wake;
-	bool stops;
 	struct speaker_shares shares;
 	struct survey survey;
 	struct election election;
 };
+
+struct speaker {
+	int socket;    /* bound to no protocol, so it receives nothing */
+	int to_driver; /* an eventfd */
+	pthread_t thread;
+	pthread_mutex_t lock;
+	pthread_cond_t wake;
+	bool stops;
+	struct speaker_family *families[2]; /* IPv4, IPv6 */
+};
+
+/* NULL: the node lacks the family, or its election rests. */
+static struct speaker_family *running_family(const struct speaker *s, bool ipv6)
+{
+	struct speaker_family *f = s->families[ipv6];
+
+	return f && f->shares.board ? f : NULL;
+}
 
 /* A frame that cannot be sent counts as lost, which the election allows for. */
 static void send_frame(void *speaker, uint32_t ifindex, const uint8_t *frame, uint32_t length)
@@ -40,17 +52,17 @@ static void send_frame(void *speaker, uint32_t ifindex, const uint8_t *frame, ui
 	(void)sendto(s->socket, frame, length, 0, (const struct sockaddr *)&to, sizeof(to));
 }
 
-/* Each family's speaker has its own bits of the byte. */
-static void tell_director(const struct speaker *s, bool awaits_last_copies)
+/* Each family has its own bits of the byte. */
+static void tell_director(const struct speaker_family *f, bool awaits_last_copies)
 {
-	const int shift = s->election.ipv6 ? LB_DEFERS_IPV6_SHIFT : 0;
-	struct lb_director *director = s->shares.director;
+	const int shift = f->election.ipv6 ? LB_DEFERS_IPV6_SHIFT : 0;
+	struct lb_director *director = f->shares.director;
 	uint8_t wanted = awaits_last_copies ? LB_DEFERS_TO_COPIES : 0;
 	uint8_t changed;
 
 	if (!director)
 		return;
-	if (election_relays(&s->election))
+	if (election_relays(&f->election))
 		wanted |= LB_DEFERS_TO_HOLDER;
 	changed = (LB_ONCE(director->defers) >> shift ^ wanted) & (LB_DEFERS_TO_HOLDER | LB_DEFERS_TO_COPIES);
 	if (changed)
@@ -58,56 +70,100 @@ static void tell_director(const struct speaker *s, bool awaits_last_copies)
 }
 
 /* True: one is going on, so the data plane must learn of its end before the next tick. */
-static bool follow_handover(struct speaker *s)
+static bool follow_handover(struct speaker_family *f)
 {
 	bool awaits_last_copies;
 
-	s->election.peers = sync_board_peers(s->shares.board);
-	awaits_last_copies = election_awaits_last_copies(&s->election, dp_now_ms());
-	tell_director(s, awaits_last_copies);
-	return awaits_last_copies || sync_board_is_handing_over(s->shares.board);
+	f->election.peers = sync_board_peers(f->shares.board);
+	awaits_last_copies = election_awaits_last_copies(&f->election, dp_now_ms());
+	tell_director(f, awaits_last_copies);
+	return awaits_last_copies || sync_board_is_handing_over(f->shares.board);
 }
 
 /* The routes must follow at once, because a server on this node sends its replies by them. */
-static void tell_driver(struct speaker *s)
+static void tell_driver(const struct speaker *s, struct speaker_family *f)
 {
-	const struct lb_announce *table = s->election.table;
+	const struct lb_announce *table = f->election.table;
 	uint64_t held[LB_ANNOUNCED_MAX / 64] = {0};
 
 	for (uint32_t i = 0; i < table->count; i++)
 		if (lb_read_once32(&table->entries[i].term))
 			held[i / 64] |= 1ULL << i % 64;
-	if (memcmp(held, s->held, sizeof(held)) != 0)
+	if (memcmp(held, f->held, sizeof(held)) != 0)
 		eventfd_write(s->to_driver, 1);
-	memcpy(s->held, held, sizeof(held));
+	memcpy(f->held, held, sizeof(held));
+}
+
+static void hear(struct speaker_family *f)
+{
+	struct lb_heard heard;
+
+	f->election.peers = sync_board_peers(f->shares.board);
+	for (int i = 0; i < LB_HEARD_QUEUE && !bpf_map_lookup_and_delete_elem(f->queue, NULL, &heard); i++)
+		election_hear(&f->election, &heard);
+}
+
+static void prepare_for_move(struct speaker_family *f)
+{
+	struct lb_director *director = f->shares.director;
+
+	if (f->election.took_over && director && LB_ONCE(director->awaits))
+		LB_SET(director->took_over, (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT) ?: UINT16_MAX);
+	sync_board_hand_over(f->shares.board, election_hands_over_until(&f->election));
+	follow_handover(f);
+}
+
+/* One family, or two that are tied. Those share a survey, so that their bids are alike. */
+static void tick_together(struct speaker *s, struct speaker_family *const families[], int count)
+{
+	struct speaker_family *first = families[0];
+	const uint8_t lossy_count = survey_count_lossy(&first->survey);
+	bool is_competing = false;
+
+	for (int i = 0; i < count; i++) {
+		families[i]->election.partner = count == 2 ? &families[1 - i]->election : NULL;
+		families[i]->election.lossy_count = lossy_count;
+		hear(families[i]);
+	}
+	election_tick(&first->election, dp_now_ms());
+	for (int i = 0; i < count; i++)
+		prepare_for_move(families[i]);
+	for (int i = 0; i < count; i++) {
+		election_send(&families[i]->election, send_frame, s);
+		is_competing |= families[i]->election.is_competing;
+	}
+	if (is_competing)
+		survey_send(&first->survey, &first->shares.targets);
+	else
+		survey_end(&first->survey);
+	for (int i = 0; i < count; i++) {
+		election_note_sent(&families[i]->election, dp_now_ms());
+		tell_driver(s, families[i]);
+	}
 }
 
 static void tick(struct speaker *s)
 {
-	struct lb_director *director = s->shares.director;
-	struct election *e = &s->election;
-	struct lb_heard heard;
+	struct speaker_family *const families[] = {running_family(s, false), running_family(s, true)};
 
-	e->peers = sync_board_peers(s->shares.board);
-	e->is_follower = e->ipv6 && s->shares.place_be;
-	e->follows_be = e->is_follower ? LB_ONCE(*s->shares.place_be) : 0;
-	e->lossy_count = survey_count_lossy(&s->survey);
-	for (int i = 0; i < LB_HEARD_QUEUE && !bpf_map_lookup_and_delete_elem(s->queue, NULL, &heard); i++)
-		election_hear(e, &heard);
-	election_tick(e, dp_now_ms());
-	if (!e->ipv6 && s->shares.place_be)
-		LB_SET(*s->shares.place_be, e->place_be);
-	if (e->took_over && director && LB_ONCE(director->awaits))
-		LB_SET(director->took_over, (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT) ?: UINT16_MAX);
-	sync_board_hand_over(s->shares.board, election_hands_over_until(e));
-	follow_handover(s);
-	election_send(e, send_frame, s);
-	if (e->is_competing)
-		survey_send(&s->survey, &s->shares.targets);
-	else
-		survey_end(&s->survey);
-	election_note_sent(e, dp_now_ms());
-	tell_driver(s);
+	if (families[0] && families[1] && families[0]->shares.ties_families) {
+		survey_end(&families[1]->survey);
+		tick_together(s, families, 2);
+		return;
+	}
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
+		if (families[ipv6])
+			tick_together(s, &families[ipv6], 1);
+}
+
+static bool follow_handovers(struct speaker *s)
+{
+	bool is_any_going_on = false;
+
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
+		if (running_family(s, ipv6))
+			is_any_going_on |= follow_handover(s->families[ipv6]);
+	return is_any_going_on;
 }
 
 static void sleep_until(struct speaker *s, uint64_t end_ms)
@@ -126,15 +182,12 @@ static void *run(void *context)
 	while (!s->stops) {
 		uint64_t next_ms;
 
-		if (s->shares.board)
-			tick(s);
+		tick(s);
 		next_ms = dp_now_ms() + ELECTION_TICK_MS; /* the answers get a whole tick, however late the frames have left */
-		while (!s->stops && s->shares.board && dp_now_ms() < next_ms && follow_handover(s))
+		while (!s->stops && dp_now_ms() < next_ms && follow_handovers(s))
 			sleep_until(s, dp_now_ms() + 1);
 		sleep_until(s, next_ms);
 	}
-	tell_director(s, false);
-	survey_end(&s->survey);
 	pthread_mutex_unlock(&s->lock);
 	return NULL;
 }
@@ -159,7 +212,7 @@ static int open_descriptors(struct speaker *s, int events)
 	return 0;
 }
 
-int speaker_start(struct pinned_announce pinned, int queue, int events, struct speaker **out)
+int speaker_start(int events, struct speaker **out)
 {
 	struct speaker *s = calloc(1, sizeof(*s));
 	pthread_condattr_t monotonic;
@@ -167,9 +220,6 @@ int speaker_start(struct pinned_announce pinned, int queue, int events, struct s
 
 	if (!s)
 		return -ENOMEM;
-	s->queue = queue;
-	s->election.table = pinned.table;
-	s->election.ipv6 = pinned.ipv6;
 	pthread_mutex_init(&s->lock, NULL);
 	pthread_condattr_init(&monotonic);
 	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
@@ -185,8 +235,6 @@ int speaker_start(struct pinned_announce pinned, int queue, int events, struct s
 
 void speaker_stop(struct speaker *s)
 {
-	if (!s)
-		return;
 	pthread_mutex_lock(&s->lock);
 	s->stops = true;
 	pthread_cond_signal(&s->wake);
@@ -200,10 +248,41 @@ void speaker_take_event(struct speaker *s)
 	eventfd_read(s->to_driver, &(eventfd_t){0});
 }
 
-struct election *speaker_lock(struct speaker *s)
+int speaker_add_family(struct speaker *s, struct pinned_announce pinned, int queue)
+{
+	struct speaker_family *f = calloc(1, sizeof(*f));
+
+	if (!f)
+		return -ENOMEM;
+	f->queue = queue;
+	f->election.table = pinned.table;
+	f->election.ipv6 = pinned.ipv6;
+	pthread_mutex_lock(&s->lock);
+	s->families[pinned.ipv6 != NULL] = f;
+	pthread_mutex_unlock(&s->lock);
+	return 0;
+}
+
+void speaker_remove_family(struct speaker *s, bool ipv6)
+{
+	struct speaker_family *f = s->families[ipv6];
+
+	if (!f)
+		return;
+	pthread_mutex_lock(&s->lock);
+	s->families[ipv6] = NULL;
+	if (s->families[!ipv6])
+		s->families[!ipv6]->election.partner = NULL;
+	pthread_mutex_unlock(&s->lock);
+	tell_director(f, false);
+	survey_end(&f->survey);
+	free(f);
+}
+
+struct election *speaker_lock(struct speaker *s, bool ipv6)
 {
 	pthread_mutex_lock(&s->lock);
-	return &s->election;
+	return &s->families[ipv6]->election;
 }
 
 void speaker_unlock(struct speaker *s)
@@ -211,7 +290,7 @@ void speaker_unlock(struct speaker *s)
 	pthread_mutex_unlock(&s->lock);
 }
 
-void speaker_share(struct speaker *s, struct speaker_shares shares)
+void speaker_share(struct speaker *s, bool ipv6, struct speaker_shares shares)
 {
-	s->shares = shares;
+	s->families[ipv6]->shares = shares;
 }

@@ -2,7 +2,7 @@
 #ifndef FL_DATAPLANE_ANNOUNCE_SPEAKER_H
 #define FL_DATAPLANE_ANNOUNCE_SPEAKER_H
 /*
- * Runs one family's election and sends its frames. It has a thread of its own, because a takeover
+ * Runs both families' elections and sends their frames. It has a thread of its own, because a takeover
  * must not wait for an apply, and the death of a node causes applies.
  */
 #include "dataplane/announce/pinned.h"
@@ -13,25 +13,27 @@
 
 struct speaker;
 
-/*
- * queue: the map of struct lb_heard. It and the table must outlive the speaker. events: an epoll set, which wakes when the node
- * has gained or lost an address. 0 or a negative errno.
- */
-int speaker_start(struct pinned_announce pinned, int queue, int events, struct speaker **out);
-void speaker_stop(struct speaker *speaker); /* NULL is fine */
+/* events: an epoll set, which wakes when the node has gained or lost an address. 0 or a negative errno. */
+int speaker_start(int events, struct speaker **out);
+void speaker_stop(struct speaker *speaker);
 /* The epoll set stays awake until this call. */
 void speaker_take_event(struct speaker *speaker);
-/* Hold the lock to use the election, or to change the table's entries. */
-struct election *speaker_lock(struct speaker *speaker);
+
+/* queue: the map of struct lb_heard. It and the table must last until the family is removed. 0 or -ENOMEM. */
+int speaker_add_family(struct speaker *speaker, struct pinned_announce pinned, int queue);
+void speaker_remove_family(struct speaker *speaker, bool ipv6);
+
+/* Hold the lock to use a family's election, or to change its table's entries. */
+struct election *speaker_lock(struct speaker *speaker, bool ipv6);
 void speaker_unlock(struct speaker *speaker);
 
-/* What the thread shares with others. The last two may be NULL. */
+/* What the thread shares with others. */
 struct speaker_shares {
 	struct survey_targets targets;
 	struct sync_board *board;
-	uint32_t *place_be;           /* IPv4's speaker writes it, and IPv6's follows it */
-	struct lb_director *director; /* learns of a takeover before the neighbours do */
+	struct lb_director *director; /* learns of a takeover before the neighbours do; may be NULL */
+	bool ties_families;
 };
-/* With the lock, once the election has its facts. The thread rests until the first call. */
-void speaker_share(struct speaker *speaker, struct speaker_shares shares);
+/* With the lock, once the election has its facts. It rests until the first call. */
+void speaker_share(struct speaker *speaker, bool ipv6, struct speaker_shares shares);
 #endif

@@ -11,7 +11,7 @@
 struct search {
 	const struct witnesses *witnesses;
 	struct speaker *speaker;
-	bool is_router;
+	bool ipv6, is_router;
 };
 
 static int compare_addresses(const void *a, const void *b)
@@ -82,16 +82,16 @@ static void offer(void *context, uint32_t ifindex, struct ip_address address, co
 
 	if (!ifindex || is_a_nodes(search->witnesses, address))
 		return;
-	e = speaker_lock(search->speaker);
+	e = speaker_lock(search->speaker, search->ipv6);
 	if (has_address_on(e->table, ifindex))
 		witness_add(election_link(e, ifindex), address, mac ? lb_load_mac(mac) : 0, search->is_router);
 	speaker_unlock(search->speaker);
 }
 
 /* A neighbour may have joined since it became a witness. */
-static void remove_nodes(const struct witnesses *w, struct speaker *speaker)
+static void remove_nodes(const struct witnesses *w, struct speaker *speaker, bool ipv6)
 {
-	struct election *e = speaker_lock(speaker);
+	struct election *e = speaker_lock(speaker, ipv6);
 
 	for (struct witness_link *link = e->links; link < e->links + e->link_count; link++)
 		for (uint32_t i = 0; i < WITNESSES_MAX; i++)
@@ -105,14 +105,14 @@ bool witnesses_find(struct witnesses *w, struct neighbours *neighbours, struct s
 	struct ip_address far_away = {0};
 	struct neighbours_route route;
 
-	remove_nodes(w, speaker);
-	(void)neighbours_list(neighbours, ipv6, offer, &(struct search){w, speaker, false});
+	remove_nodes(w, speaker, ipv6);
+	(void)neighbours_list(neighbours, ipv6, offer, &(struct search){w, speaker, ipv6, false});
 	ip_address_parse(ipv6 ? FAR_AWAY6 : FAR_AWAY4, &far_away);
 	w->router = (struct survey_target){0};
 	if (neighbours_route(neighbours, far_away, (struct ip_address){0}, &route))
 		return false;
 	w->router = (struct survey_target){route.gateway, route.ifindex};
 	if (ip_address_is6(route.gateway) == ipv6)
-		offer(&(struct search){w, speaker, true}, route.ifindex, route.gateway, NULL);
+		offer(&(struct search){w, speaker, ipv6, true}, route.ifindex, route.gateway, NULL);
 	return true;
 }

@@ -64,8 +64,11 @@ static void hear_claim(struct election *e, const struct lb_heard *heard)
 	const struct standing_revision revision = {.index = heard->revision.index, .digest = heard->revision.digest};
 
 	e->claimed_ms = heard->at_ms;
-	if (revision.index > e->claimed_revision.index && !e->table->entries[heard->entry].holder_has_other_key)
-		e->claimed_revision = revision;
+	if (e->table->entries[heard->entry].holder_has_other_key)
+		return;
+	FOR_EACH_FAMILY (e, family)
+		if (revision.index > family->claimed_revision.index)
+			family->claimed_revision = revision;
 }
 
 void election_hear(struct election *e, const struct lb_heard *heard)
@@ -95,21 +98,21 @@ static void tick_links(struct election *e)
 
 		ADDRESS_OF(e, entry)->link = ifindex ? election_link(e, ifindex) : NULL;
 	}
-	e->is_in_doubt = false;
-	e->has_silent_router = false;
-	e->has_lost_router = false;
-	e->has_unheard_router = false;
 	for (struct witness_link *link = e->links; link < e->links + e->link_count; link++) {
-		if (!is_used(e, link)) {
+		if (is_used(e, link))
+			witness_tick(link, e->facts.node_count, e->now_ms);
+		else
 			witness_pause(link);
-			continue;
-		}
-		witness_tick(link, e->facts.node_count, e->now_ms);
-		e->is_in_doubt |= witness_is_in_doubt(link);
-		e->has_silent_router |= witness_has_silent_router(link);
-		e->has_lost_router |= witness_has_lost_router(link);
-		e->has_unheard_router |= witness_has_unheard_router(link);
 	}
+}
+
+static bool is_true_of_any_link(const struct election *e, bool (*test)(const struct witness_link *link))
+{
+	FOR_EACH_FAMILY (e, family)
+		for (uint32_t i = 0; i < family->link_count; i++)
+			if (test(&family->links[i]) && is_used(family, &family->links[i]))
+				return true;
+	return false;
 }
 
 /* Rule 9: a tied address bears the faults of all links. */
@@ -117,7 +120,7 @@ static uint32_t link_penalties(const struct election *e, const struct lb_announc
 {
 	const struct witness_link *link = ADDRESS_OF(e, entry)->link;
 	bool has_lost_router = e->has_lost_router;
-	bool is_in_doubt = e->is_in_doubt || e->facts.is_in_doubt;
+	bool is_in_doubt = e->is_in_doubt;
 
 	if (!is_tied(e, entry)) {
 		has_lost_router = link && witness_has_lost_router(link);
@@ -150,7 +153,7 @@ static bool is_cut_off(struct election *e, const struct lb_announced *entry)
 	return witness_is_cut_off(a->link, e->now_ms);
 }
 
-void election_tick(struct election *e, uint64_t now_ms)
+static void begin_tick(struct election *e, uint64_t now_ms)
 {
 	e->was_paused = e->now_ms && now_ms >= e->now_ms + DEAD_MS;
 	e->now_ms = now_ms;
@@ -162,6 +165,14 @@ void election_tick(struct election *e, uint64_t now_ms)
 	e->readiness = lb_announce_readiness(e->table, now_ms);
 	e->is_behind = standing_is_behind(&e->lag, e->facts.revision, &e->peers, now_ms);
 	tick_links(e);
+}
+
+static void judge_node(struct election *e)
+{
+	e->is_in_doubt = is_true_of_any_link(e, witness_is_in_doubt);
+	e->has_silent_router = is_true_of_any_link(e, witness_has_silent_router);
+	e->has_lost_router = is_true_of_any_link(e, witness_has_lost_router);
+	e->has_unheard_router = is_true_of_any_link(e, witness_has_unheard_router);
 	FOR_EACH_ENTRY (e, entry) {
 		struct election_address *a = ADDRESS_OF(e, entry);
 
@@ -170,9 +181,19 @@ void election_tick(struct election *e, uint64_t now_ms)
 		entry->unserved = unserved_of(e, entry);
 		entry->is_cut_off = is_cut_off(e, entry);
 	}
-	queries_confirm(e);
+}
+
+void election_tick(struct election *e, uint64_t now_ms)
+{
+	FOR_EACH_FAMILY (e, family)
+		begin_tick(family, now_ms);
+	FOR_EACH_FAMILY (e, family) {
+		judge_node(family);
+		queries_confirm(family);
+	}
 	standby_tick(e);
-	queries_merge(e);
+	FOR_EACH_FAMILY (e, family)
+		queries_merge(family);
 	holder_tick(e);
 }
 

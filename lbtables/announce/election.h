@@ -20,12 +20,10 @@ struct election_facts {
 	bool is_tied;        /* one node holds all addresses, as with a sync group of keepalived */
 	bool is_waiting;     /* it has started, and lacks some peer's flows */
 	bool is_drained;
-	bool has_lost_link;      /* just now, of an address that it held; also in a family that follows this one */
-	bool is_in_doubt;        /* a link of that family */
-	bool has_lost_route;     /* the default one */
-	bool has_unheard_router; /* also in a family that follows this one */
-	bool is_alone;           /* it reaches no other node by IP */
-	uint8_t handicap;        /* its unusable servers, its peers with a larger MTU, and more if no default router answers it */
+	bool has_lost_link;  /* just now, of an address that it held */
+	bool has_lost_route; /* the default one */
+	bool is_alone;       /* it reaches no other node by IP */
+	uint8_t handicap;    /* its unusable servers, its peers with a larger MTU, and more if no default router answers it */
 	struct standing_revision revision;
 };
 
@@ -50,7 +48,6 @@ struct election_holder {
 
 struct election_standby {
 	uint64_t heard_ms;     /* the last frame of a holder or a foreign machine, as of the last tick */
-	uint64_t appeared_ms;  /* the first such frame after a silence, or after this node has yielded */
 	uint64_t vouched_ms;   /* when another standby last heard the holder */
 	uint64_t missed_ms;    /* when another one last missed it */
 	uint64_t outbid_ms;    /* the last bid that beat this node's */
@@ -84,15 +81,15 @@ struct election {
 	struct lb_announce *table;
 	struct lb_announce6 *ipv6; /* the same memory; NULL: the table is IPv4's */
 	struct standing_peers peers;
-	bool is_follower;    /* its addresses must be where the other family's are */
-	uint32_t follows_be; /* that family's place_be; 0 unless is_follower */
+	/* The other family's election, if one node must hold both. Its links then count like further links of this one. */
+	struct election *partner;
 	uint8_t lossy_count; /* the routers and servers that have lost a ping since is_competing was set */
 
 	/* The results of the last tick. */
-	uint32_t place_be; /* the VTEP of the node that holds the tied addresses; 0: none, or this node is about to relieve it */
 	bool took_over;    /* from another node */
 	bool is_competing; /* for another node's address */
-	bool is_behind, is_in_doubt, has_silent_router, has_lost_router, has_unheard_router;
+	bool is_behind;
+	bool is_in_doubt, has_silent_router, has_lost_router, has_unheard_router; /* on any link */
 
 	struct election_facts facts;
 	struct standing_lag lag;
@@ -115,6 +112,7 @@ void election_set_facts(struct election *e, const struct election_facts *facts, 
 struct witness_link *election_link(struct election *e, uint32_t ifindex);
 
 void election_hear(struct election *e, const struct lb_heard *heard);
+/* One call serves both partners. */
 void election_tick(struct election *e, uint64_t now_ms);
 typedef void election_sender(void *context, uint32_t ifindex, const uint8_t *frame, uint32_t length);
 void election_send(const struct election *e, election_sender *send, void *context);

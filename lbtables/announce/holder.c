@@ -232,8 +232,8 @@ static void tick_link(struct election *e, const struct witness_link *link)
 /* Has another node claimed an address that this one had settled on? Then it may have claimed the others too. */
 static bool is_any_disputed(const struct election *e)
 {
-	FOR_EACH_ENTRY (e, entry) {
-		const struct election_holder *h = &ADDRESS_OF(e, entry)->holder;
+	FOR_EACH_ENTRY_OF_BOTH (e, family, entry) {
+		const struct election_holder *h = &ADDRESS_OF(family, entry)->holder;
 
 		if (h->pause > URGENT_PAUSE_TICKS && (!is_held(entry) || h->challenges != lb_read_once32(&entry->challenges)))
 			return true;
@@ -241,20 +241,23 @@ static bool is_any_disputed(const struct election *e)
 	return false;
 }
 
-void holder_tick(struct election *e)
+static void tick_family(struct election *e, bool is_disputed)
 {
-	const bool is_disputed = is_any_disputed(e);
-
 	FOR_EACH_ENTRY (e, entry) {
-		if (!is_held(entry)) {
+		if (is_held(entry))
+			tick_address(e, entry, is_disputed);
+		else
 			ADDRESS_OF(e, entry)->holder.pause = 0;
-			continue;
-		}
-		tick_address(e, entry, is_disputed);
-		if (is_tied(e, entry))
-			e->place_be = e->table->vtep_be;
 	}
 	for (uint32_t i = 0; i < e->link_count; i++)
 		tick_link(e, &e->links[i]);
 	e->told_readiness = e->readiness;
+}
+
+void holder_tick(struct election *e)
+{
+	const bool is_disputed = is_any_disputed(e);
+
+	FOR_EACH_FAMILY (e, family)
+		tick_family(family, is_disputed);
 }

@@ -30,6 +30,11 @@ enum {
 
 #define FOR_EACH_ENTRY(e, entry) \
 	for (struct lb_announced * (entry) = (e)->table->entries; (entry) < (e)->table->entries + (e)->table->count; (entry)++)
+/* An election, and then its partner. */
+#define FOR_EACH_FAMILY(e, family) for (__typeof__(e)(family) = (e); (family); (family) = (family) == (e) ? (e)->partner : NULL)
+#define FOR_EACH_ENTRY_OF_BOTH(e, family, entry) \
+	FOR_EACH_FAMILY (e, family)              \
+		FOR_EACH_ENTRY (family, entry)
 #define ADDRESS_OF(e, entry) (&(e)->addresses[(entry) - (e)->table->entries])
 
 static inline bool is_held(const struct lb_announced *entry)
@@ -66,6 +71,7 @@ static inline uint16_t digest_part(const struct lb_announced *entry, uint32_t te
 
 /* holder.c */
 void holder_take(struct election *e, struct lb_announced *entry);
+/* For both partners. */
 void holder_tick(struct election *e);
 
 /* handover.c */
@@ -74,6 +80,7 @@ void handover_hear(struct election *e, const struct lb_heard *heard);
 void handover_take(struct election *e, const struct lb_announced *entry);
 
 /* standby.c */
+/* For both partners. */
 void standby_tick(struct election *e);
 
 /* queries.c */

@@ -21,8 +21,6 @@ enum {
 	BID_MS = 350,
 	LOSSY_CLAIM_MS = 4000,
 	INTRODUCTION_TICKS = 50,
-	/* A node that has lost one family's addresses hears of the other's at the next heartbeat, and then each family needs a tick. */
-	FOLLOWER_LAG_MS = 550,
 	/* The holder of the other tied addresses goes first. With the bids, this must end before a daemon that stops gives up. */
 	APART_TICKS = 10,
 	/* Nodes see a backend fail, or learn of a new address, at different moments. */
@@ -35,8 +33,8 @@ enum {
 
 /* Where the tied addresses are as a tick begins. */
 struct ties {
-	bool holds_some;
-	uint32_t left_to_be; /* the VTEP of a live holder of some, which the node does not outrank; 0: there is none */
+	bool holds_some, holds_ipv4;
+	bool leaves_some; /* to a live holder that it does not outrank */
 };
 
 static bool is_tied_elsewhere(const struct election *e, const struct lb_announced *entry)
@@ -44,9 +42,15 @@ static bool is_tied_elsewhere(const struct election *e, const struct lb_announce
 	return is_tied(e, entry) && entry->ifindex && !is_held(entry);
 }
 
-static bool holds_other_family(const struct election *e)
+static bool is_tied_at_live_holder(const struct election *e, const struct lb_announced *entry)
 {
-	return e->is_follower && e->follows_be == e->table->vtep_be;
+	return is_tied_elsewhere(e, entry) && is_recent(e, lb_read_once(&entry->holder_ms), DEAD_MS);
+}
+
+/* The holder's configuration may then lack an address, or all addresses of a link. */
+static bool has_older_configuration(const struct election *e)
+{
+	return standing_is_later(e->claimed_revision, e->facts.revision);
 }
 
 /* -- a holder that answers ---------------------------------------------------------------------- */
@@ -76,9 +80,27 @@ static uint8_t holder_readiness(const struct election *e, const struct lb_announ
 /* A node that has never heard its router is no better than a holder that has lost its own. */
 static int own_rank(const struct election *e, const struct lb_announced *entry)
 {
-	const uint8_t shared = e->facts.has_unheard_router ? entry->holder_unserved & STANDING_LOST_ROUTE : 0;
+	const uint8_t shared = e->has_unheard_router ? entry->holder_unserved & STANDING_LOST_ROUTE : 0;
 
 	return rank(e, e->readiness, entry->unserved | shared);
+}
+
+static bool has_tied_ipv4(const struct election *e, uint32_t holder_be)
+{
+	FOR_EACH_ENTRY_OF_BOTH (e, family, entry)
+		if (!family->ipv6 && entry->holder_vtep_be == holder_be && is_tied_at_live_holder(family, entry))
+			return true;
+	return false;
+}
+
+/* Rule 9, between two holders of one rank. Nodes of 9bc188d2 expect IPv6 to follow IPv4. */
+static bool gathers(const struct election *e, const struct lb_announced *entry, struct ties ties)
+{
+	if (!ties.holds_some)
+		return false;
+	if (ties.holds_ipv4 != has_tied_ipv4(e, entry->holder_vtep_be))
+		return ties.holds_ipv4;
+	return e->table->vtep_be > entry->holder_vtep_be;
 }
 
 /* Rule 4. */
@@ -90,38 +112,26 @@ static bool outranks_holder(const struct election *e, const struct lb_announced 
 		return false;
 	if (is_homed(entry))
 		return entry->holder_unserved && lead > 0;
-	if (e->is_follower)
-		return holds_other_family(e) || lead > 0;
 	if (lead)
 		return lead > 0;
-	return ties.holds_some && e->table->vtep_be > entry->holder_vtep_be;
+	return gathers(e, entry, ties);
 }
 
 /* Does a live holder have this tied address, and is it to keep it? */
 static bool stays_with_holder(const struct election *e, const struct lb_announced *entry, struct ties ties)
 {
-	if (!is_tied_elsewhere(e, entry) || !is_recent(e, lb_read_once(&entry->holder_ms), DEAD_MS))
-		return false;
-	return !outranks_holder(e, entry, ties);
+	return is_tied_at_live_holder(e, entry) && !outranks_holder(e, entry, ties);
 }
 
 /* Rule 9. Would a takeover part the address from one that its holder keeps? */
 static bool would_split(const struct election *e, const struct lb_announced *entry, struct ties ties)
 {
-	if (!ties.left_to_be || is_homed(entry))
+	if (!ties.leaves_some || is_homed(entry))
 		return false;
-	FOR_EACH_ENTRY (e, other)
-		if (other->holder_vtep_be == entry->holder_vtep_be && stays_with_holder(e, other, ties))
+	FOR_EACH_ENTRY_OF_BOTH (e, family, other)
+		if (other->holder_vtep_be == entry->holder_vtep_be && stays_with_holder(family, other, ties))
 			return true;
 	return false;
-}
-
-/* Rule 9. The other family's election decides for an address that may be on the same node. */
-static bool awaits_other_family(const struct election *e, const struct lb_announced *entry)
-{
-	if (!e->is_follower || is_homed(entry))
-		return false;
-	return !e->follows_be || e->follows_be == entry->holder_vtep_be;
 }
 
 /* Rule 9. Tied addresses lie apart if the holder of the others does not announce this one. It needs a successor all the same. */
@@ -129,11 +139,7 @@ static bool awaits_ties(struct election *e, const struct lb_announced *entry, st
 {
 	struct election_standby *s = &ADDRESS_OF(e, entry)->standby;
 
-	if (awaits_other_family(e, entry)) {
-		s->apart_ticks = 0;
-		return true;
-	}
-	if (!ties.left_to_be || is_homed(entry)) {
+	if (!ties.leaves_some || is_homed(entry)) {
 		s->apart_ticks = 0;
 		return false;
 	}
@@ -168,7 +174,7 @@ static bool must_do_without_flows(const struct election *e, const struct lb_anno
 {
 	if (e->facts.is_waiting || ADDRESS_OF(e, entry)->standby.outranking_ticks < UNCOPIED_TICKS)
 		return false;
-	if (standing_is_later(e->claimed_revision, e->facts.revision))
+	if (has_older_configuration(e))
 		return false;
 	if (entry->holder_unserved & ~entry->unserved & STANDING_IN_DOUBT) /* a kernel alone repeats an old doubt */
 		return is_recent(e, e->claimed_ms, LOSSY_CLAIM_MS);
@@ -209,8 +215,6 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 		stop_outranking(s);
 		return false;
 	}
-	if (holds_other_family(e) && !is_homed(entry))
-		return !is_recent(e, s->appeared_ms, FOLLOWER_LAG_MS);
 	if (!s->outranking_ticks++)
 		s->outranked_ms = e->now_ms;
 	if (is_testing_link(entry, s))
@@ -249,14 +253,17 @@ static bool is_vacant(const struct election *e, const struct lb_announced *entry
 	return entry->foreign_ms > entry->holder_ms || !is_recent(e, entry->holder_ms, ANNOUNCE_HOLDER_MS);
 }
 
-/* As opposed to a holder that has dropped this one address. */
+/* As opposed to a holder that has dropped this one address. One that has lost a family's link tells the other that it is drained. */
 static bool has_holder_left_link(const struct election *e, const struct lb_announced *entry)
 {
 	if (is_vacant(e, entry))
 		return false;
-	FOR_EACH_ENTRY (e, other)
-		if (queries_have_same_holder(other, entry) && hears_holder(e, other))
+	FOR_EACH_ENTRY_OF_BOTH (e, family, other) {
+		if (family != e && other->holder_readiness == LB_NODE_DRAINED)
+			continue;
+		if (queries_have_same_holder(other, entry) && hears_holder(family, other))
 			return false;
+	}
 	return true;
 }
 
@@ -274,24 +281,16 @@ static bool is_candidate(const struct election *e, const struct lb_announced *en
 		return false;
 	if (e->facts.is_waiting && !entry->holder_ms)
 		return false;
-	if (!ties.left_to_be || is_homed(entry) || s->silent_ticks > DISAGREEMENT_TICKS)
+	if (!ties.leaves_some || is_homed(entry) || s->silent_ticks > DISAGREEMENT_TICKS)
 		return true;
-	return has_holder_left_link(e, entry);
-}
-
-/* Rule 9: the other family's election decides for both. */
-static bool has_better_bidder(const struct election *e, const struct lb_announced *entry)
-{
-	if (e->is_follower && !is_homed(entry))
-		return !holds_other_family(e);
-	return is_recent(e, ADDRESS_OF(e, entry)->standby.outbid_ms, BID_MS);
+	return has_holder_left_link(e, entry) && !has_older_configuration(e);
 }
 
 /* Rule 3. */
 static uint32_t rounds_needed(const struct election *e, const struct lb_announced *entry)
 {
 	const struct election_address *a = ADDRESS_OF(e, entry);
-	const bool is_outbid = has_better_bidder(e, entry);
+	const bool is_outbid = is_recent(e, a->standby.outbid_ms, BID_MS);
 	const bool hears_all_standbys = witness_count_missing(a->link, e->now_ms) + 1 >= e->facts.node_count;
 
 	if (is_vacant(e, entry))
@@ -368,8 +367,6 @@ static bool tick_address(struct election *e, const struct lb_announced *entry, s
 	struct election_address *a = ADDRESS_OF(e, entry);
 	struct election_standby *s = &a->standby;
 
-	if (heard_ms >= s->heard_ms + DEAD_MS)
-		s->appeared_ms = heard_ms;
 	if (s->heard_ms != heard_ms) {
 		s->heard_ms = heard_ms;
 		s->silent_ticks = 0;
@@ -391,28 +388,33 @@ static bool tick_address(struct election *e, const struct lb_announced *entry, s
 static void take(struct election *e, struct lb_announced *entry)
 {
 	const bool is_holder_done = hears_holder(e, entry) || has_holder_left_link(e, entry);
+	/* A holder that lacks one link serves nobody, whatever rank it still tells on another. */
+	const bool is_rank_void = !hears_holder(e, entry) && !has_older_configuration(e) && !ADDRESS_OF(e, entry)->offer.is_useless;
 	const uint32_t holder_be = entry->holder_vtep_be;
 
 	holder_take(e, entry);
 	if (!is_tied(e, entry) || !is_holder_done)
 		return;
-	FOR_EACH_ENTRY (e, other) {
-		if (!is_tied_elsewhere(e, other) || is_vacant(e, other) || other->holder_vtep_be != holder_be)
+	FOR_EACH_ENTRY_OF_BOTH (e, family, other) {
+		if (!is_tied_elsewhere(family, other) || is_vacant(family, other) || other->holder_vtep_be != holder_be)
 			continue;
-		if (other->unserved <= other->holder_unserved)
-			holder_take(e, other);
+		if (is_rank_void || other->unserved <= other->holder_unserved)
+			holder_take(family, other);
 	}
 }
 
 static struct ties find_ties(const struct election *e)
 {
-	struct ties ties = {.left_to_be = holds_other_family(e) ? 0 : e->follows_be};
+	struct ties ties = {0};
 
-	FOR_EACH_ENTRY (e, entry)
-		ties.holds_some |= is_tied(e, entry) && is_held(entry);
-	FOR_EACH_ENTRY (e, entry)
-		if (stays_with_holder(e, entry, ties))
-			ties.left_to_be = entry->holder_vtep_be;
+	FOR_EACH_ENTRY_OF_BOTH (e, family, entry) {
+		if (!is_tied(family, entry) || !is_held(entry))
+			continue;
+		ties.holds_some = true;
+		ties.holds_ipv4 |= !family->ipv6;
+	}
+	FOR_EACH_ENTRY_OF_BOTH (e, family, entry)
+		ties.leaves_some |= stays_with_holder(family, entry, ties);
 	return ties;
 }
 
@@ -420,15 +422,14 @@ void standby_tick(struct election *e)
 {
 	const struct ties ties = find_ties(e);
 
-	e->place_be = ties.left_to_be;
-	FOR_EACH_ENTRY (e, entry) {
-		struct election_address *a = ADDRESS_OF(e, entry);
+	FOR_EACH_ENTRY_OF_BOTH (e, family, entry) {
+		struct election_address *a = ADDRESS_OF(family, entry);
 
 		if (is_held(entry))
 			continue;
-		if (!a->link || e->readiness == LB_NODE_LEAVING)
+		if (!a->link || family->readiness == LB_NODE_LEAVING)
 			a->standby = (struct election_standby){0};
-		else if (tick_address(e, entry, ties))
-			take(e, entry);
+		else if (tick_address(family, entry, ties))
+			take(family, entry);
 	}
 }

@@ -257,7 +257,7 @@ def tied_families(site):
         suffer(site, "the holder is cut off", DEATH, faults.loss(site, site.holder), BRIEF_S)
 
 
-@scene(two_links=True)
+@scene(two_links=True, family="6-to-4")
 def one_link_lost(site):
     """The servers are on a second link. The holder loses the router but not another neighbour, and then the whole first link."""
     neighbour = site.farm.add("neighbour")

@@ -14,6 +14,7 @@ static void tick(struct earlier_node *node, uint64_t now_ms, void (*send)(void *
 
 	state->is_tied = node->is_tied;
 	state->is_waiting = node->is_waiting;
+	state->follows = node->leader ? ((const struct announce_state *)node->leader->state)->place : 0;
 	table->ready_until_ms = now_ms + ANNOUNCE_READY_MS;
 	announce_tick(table, state, now_ms, kinds);
 	for (uint32_t i = 0; i < table->count; i++) {

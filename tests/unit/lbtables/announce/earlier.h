@@ -7,6 +7,7 @@
 
 struct earlier_node {
 	void *table;
+	const struct earlier_node *leader; /* the family that this one follows, if any */
 	bool ipv6, is_tied, is_waiting;
 	uint64_t state[2048]; /* all zeros when its daemon starts */
 };

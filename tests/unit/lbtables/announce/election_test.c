@@ -80,7 +80,7 @@ static void test_holder_stays_while_copies_go_only_from_it(void **state)
 			site.nodes[node].scan_ms = node == first ? 0 : UINT64_MAX;
 		site_step();
 	}
-	assert_int_equal(site.nodes[first].table.readiness, LB_NODE_ISOLATED);
+	assert_int_equal(site.nodes[first].first.table.readiness, LB_NODE_ISOLATED);
 	assert_int_equal(holder(), first);
 }
 
@@ -182,7 +182,7 @@ static void test_handover_waits_for_a_better_standby_that_stalls(void **state)
 		for (int node = 0; node < NODES; node++)
 			site.nodes[node].handicap = node != best;
 		site.nodes[best].is_hung = true;
-		site.nodes[first].table.leaving_ms = site.now_ms;
+		site.nodes[first].first.table.leaving_ms = site.now_ms;
 		site_run(stall_ms);
 		site.nodes[best].is_hung = false;
 		site_run(HAND_OVER_MS - stall_ms);
@@ -199,7 +199,7 @@ static void test_standbys_that_all_lack_a_server_relieve_the_holder_in_time(void
 	first = holder();
 	for (int node = 0; node < NODES; node++)
 		site.nodes[node].handicap = 1;
-	site.nodes[first].table.leaving_ms = site.now_ms;
+	site.nodes[first].first.table.leaving_ms = site.now_ms;
 	site_run(HAND_OVER_MS / 2);
 	assert_int_not_equal(holder(), first);
 }
@@ -351,7 +351,7 @@ static void test_a_node_that_boots_with_another_key_stands_by(void **state)
 	other = 1 - first;
 	node_power_off(other);
 	node_start(other);
-	site.nodes[other].table.cluster++;
+	site.nodes[other].first.table.cluster++;
 	site.nodes[first].is_drained = true;
 	site_run(SETTLE_MS);
 	assert_int_equal(holder(), first);
@@ -459,7 +459,7 @@ static uint32_t count_takeovers(void)
 
 	for (int i = 0; i < NODES; i++)
 		for (uint32_t a = 0; a < plan.address_count; a++)
-			count += site.nodes[i].table.entries[a].takeovers;
+			count += site.nodes[i].first.table.entries[a].takeovers;
 	return count;
 }
 
@@ -478,12 +478,12 @@ static void test_changes_of_the_key_move_no_address(void **state)
 		first = holder();
 		takeovers = count_takeovers();
 		for (int step = 0; step < 20; step++) {
-			site.nodes[random_below(NODES)].table.cluster = (uint16_t)random_below(3);
+			site.nodes[random_below(NODES)].first.table.cluster = (uint16_t)random_below(3);
 			site_run(STEP_MS * (uint32_t)random_below(1000));
 			assert_int_equal(count_takeovers(), takeovers);
 		}
 		for (int i = 0; i < NODES; i++)
-			site.nodes[i].table.cluster = 7;
+			site.nodes[i].first.table.cluster = 7;
 		site_run(SETTLE_MS);
 		assert_int_equal(count_takeovers(), takeovers);
 		node_power_off(first);
@@ -504,7 +504,7 @@ static void test_dead_holder_with_another_key_is_replaced(void **state)
 		site_run(SETTLE_MS);
 		first = holder();
 		mate = (int)random_below(NODES);
-		site.nodes[first].table.cluster = site.nodes[mate].table.cluster = 8;
+		site.nodes[first].first.table.cluster = site.nodes[mate].first.table.cluster = 8;
 		for (int i = 0; i < NODES; i++)
 			if (i != first && random_below(2))
 				site.nodes[i].is_drained = true;

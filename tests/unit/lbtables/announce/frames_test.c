@@ -10,9 +10,9 @@ static void test_owner_of_a_contested_address_gets_answers(void **state)
 
 	(void)state;
 	begin();
-	table = &site.nodes[holder()].table;
+	table = &site.nodes[holder()].first.table;
 	table->entries[table->count++] = (struct lb_announced){.addr_be = network_entry(ROUTER, ROUTER).addr_be, .ifindex = LINK};
-	assert_ptr_equal(&site.nodes[network_resolve()].table, table);
+	assert_ptr_equal(&site.nodes[network_resolve()].first.table, table);
 	assert_true(announce_has_foreign(&table->entries[table->count - 1], site.now_ms));
 }
 
@@ -25,7 +25,7 @@ static void test_other_frames_are_left_alone(void **state)
 
 	(void)state;
 	begin();
-	table = &site.nodes[holder()].table;
+	table = &site.nodes[holder()].first.table;
 	lb_write_arp_request(frame, &router, 1);
 	assert_false(lb_announce_receive(table, &parsed, ARRIVAL(LINK + 1)));
 	parsed.end--;
@@ -51,7 +51,7 @@ static void test_solicitations(void **state)
 	    0x80, [53] = 1, 136, 0, 0x1c, 0xc8,   0x60, 0,    0, 0,    0x20, 1,           0x0d, 0xb8, [75] = 0xab,
 	    0xcd, 200,      2,   1, 2,    0,      0,    0,    0, 0};
 	static const int spoilt[] = {LB_ETH_LEN + LB_IP6_HOPS, LB_ETH_LEN + LB_IP6_NEXT, LB_ND_CHECKSUM};
-	struct lb_announce6 *table = &site.nodes[0].table6;
+	struct lb_announce6 *table = &site.nodes[0].first.table6;
 	uint8_t in[LB_ND_FRAME], out[LB_ND_FRAME] = {0};
 
 	(void)state;

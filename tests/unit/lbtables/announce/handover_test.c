@@ -15,7 +15,7 @@ static void test_a_node_relays_only_while_another_one_holds_the_addresses(void *
 	site_run(FAILOVER_MS);
 	assert_int_not_equal(holder(), first);
 	for (int node = 0; node < NODES; node++)
-		assert_int_equal(election_relays(&site.nodes[node].election), node != holder());
+		assert_int_equal(election_relays(&site.nodes[node].first.election), node != holder());
 
 	for (int node = 0; node < NODES; node++)
 		if (node != first)
@@ -25,113 +25,90 @@ static void test_a_node_relays_only_while_another_one_holds_the_addresses(void *
 	site_run(ELECTION_TICK_MS);
 	node_set_carrier(first, true);
 	assert_int_equal(site_count_holders(0), 0);
-	assert_false(election_relays(&site.nodes[first].election));
+	assert_false(election_relays(&site.nodes[first].first.election));
 }
 
-/* The node finds the other family's addresses at `place`. */
-static void follow(int node, int place)
+static void begin_with_partner(uint32_t link)
 {
-	site.nodes[node].election.is_follower = true;
-	site.nodes[node].election.follows_be = site.nodes[place].table.vtep_be;
+	struct site_plan both = plan;
+
+	both.ipv6 = false;
+	both.is_tied = true;
+	both.partner_link = link;
+	site_begin(both);
+	site_run(FAILOVER_MS);
 }
 
-static void test_a_former_holder_waits_until_its_other_family_has_yielded_too(void **state)
+static void run_with_families_together(uint32_t ms)
+{
+	for (uint32_t done = 0; done < ms; done += STEP_MS) {
+		site_step();
+		assert_int_equal(site.router_cache[PARTNER_ADDRESS], site.router_cache[0]);
+	}
+}
+
+static void test_tied_families_move_in_one_tick(void **state)
 {
 	int first, second;
 
 	(void)state;
-	plan.is_tied = true;
-	begin();
+	begin_with_partner(LINK);
 	first = holder();
-	second = (first + 1) % NODES;
-	follow(first, first);
-	follow(second, second);
-	while (site.router_cache[0] == first)
-		site_step();
-	for (int ms = 0; ms < 4 * ELECTION_TICK_MS; ms += STEP_MS) {
-		site_step();
-		assert_int_equal(site.router_cache[0], second);
-	}
-
-	follow(second, first);
-	site_run(4 * ELECTION_TICK_MS);
-	assert_int_equal(holder(), first);
+	site.nodes[first].is_drained = true;
+	run_with_families_together(FAILOVER_MS);
+	second = holder();
+	assert_int_not_equal(second, first);
+	node_set_carrier(second, false);
+	while (site.router_cache[0] == second)
+		run_with_families_together(STEP_MS);
+	node_set_carrier(second, true);
+	run_with_families_together(FAILOVER_MS);
+	assert_int_not_equal(holder(), second);
 }
 
-static void test_a_former_holder_whose_link_returns_waits_too(void **state)
-{
-	int first, second;
-
-	(void)state;
-	plan.is_tied = true;
-	begin();
-	first = holder();
-	follow(first, first);
-	node_set_carrier(first, false);
-	while (site.router_cache[0] == first)
-		site_step();
-	second = site.router_cache[0];
-	node_set_carrier(first, true);
-	for (int ms = 0; ms < 4 * ELECTION_TICK_MS; ms += STEP_MS) {
-		site_step();
-		assert_int_equal(site.router_cache[0], second);
-	}
-}
-
-static void test_a_dead_holders_address_goes_where_the_other_family_has_gone(void **state)
+static void test_the_holder_of_ipv4_gathers_ipv6(void **state)
 {
 	(void)state;
-	plan.is_tied = true;
 	for (int distance = 1; distance < NODES; distance++) {
-		int first, successor;
+		int first, other;
 
-		begin();
+		begin_with_partner(LINK);
 		first = holder();
-		successor = (first + distance) % NODES;
-		for (int node = 0; node < NODES; node++)
-			site.nodes[node].election.is_follower = true;
-		node_power_off(first);
-		site_run(800);
-		assert_int_equal(site.router_cache[0], first);
-		follow(successor, successor);
-		site_run(2 * ELECTION_TICK_MS);
-		assert_int_equal(holder(), successor);
-	}
-}
-
-static void test_a_handover_waits_for_the_other_familys_election(void **state)
-{
-	(void)state;
-	plan.is_tied = true;
-	for (int distance = 1; distance < NODES; distance++) {
-		int first, successor;
-
-		begin();
-		first = holder();
-		successor = (first + distance) % NODES;
-		for (int node = 0; node < NODES; node++)
-			site.nodes[node].election.is_follower = true;
-		site.nodes[first].table.leaving_ms = site.now_ms;
-		site_run(2500);
+		other = (first + distance) % NODES;
+		partner_entry_of(other)->term = partner_entry_of(first)->term + 1;
+		site_run(FAILOVER_MS);
 		assert_int_equal(holder(), first);
-		follow(successor, successor);
-		site_run(2 * ELECTION_TICK_MS);
-		assert_int_equal(holder(), successor);
+		assert_int_equal(site.router_cache[PARTNER_ADDRESS], first);
+		assert_int_equal(partner_entry_of(other)->term, 0);
 	}
 }
 
-static void test_an_address_stays_where_the_other_family_stays(void **state)
+static void test_a_holder_that_loses_the_router_of_one_link_is_relieved(void **state)
 {
 	int first;
 
 	(void)state;
-	plan.is_tied = true;
-	begin();
+	begin_with_partner(SECOND_LINK);
 	first = holder();
+	site.losses[first] = (struct loss){100, 100, OF_PARTNER, ~(1U << ROUTER)};
+	run_with_families_together(8000);
+	assert_int_not_equal(holder(), first);
+}
+
+static void test_a_standby_that_has_missed_the_removal_of_a_link_takes_nothing_else(void **state)
+{
+	int first, behind;
+
+	(void)state;
+	begin_with_partner(SECOND_LINK);
+	first = holder();
+	behind = (first + 1) % NODES;
+	site.losses[behind] = (struct loss){100, 100, CONTROL, 0};
+	site.revision++;
 	for (int node = 0; node < NODES; node++)
-		follow(node, first);
-	site.nodes[first].is_drained = true;
-	for (int ms = 0; ms < 5000; ms += STEP_MS) {
+		if (node != behind)
+			*partner_entry_of(node) = (struct lb_announced){0};
+	for (int ms = 0; ms < 10000; ms += STEP_MS) {
 		site_step();
 		assert_int_equal(holder(), first);
 	}
@@ -142,7 +119,7 @@ static void expect_late_handover(uint32_t address)
 {
 	const int first = site.router_cache[address];
 
-	site.nodes[first].table.leaving_ms = site.now_ms;
+	site.nodes[first].first.table.leaving_ms = site.now_ms;
 	site_run(1000);
 	assert_int_equal(site.router_cache[address], first);
 	site_run(1000);
@@ -152,16 +129,18 @@ static void expect_late_handover(uint32_t address)
 
 static void test_an_address_apart_from_the_other_family_is_handed_over(void **state)
 {
-	int outsider;
+	int outsider, first;
 
 	(void)state;
-	plan.is_tied = true;
-	begin();
-	outsider = (holder() + 1) % NODES;
-	node_set_carrier(outsider, false);
-	for (int node = 0; node < NODES; node++)
-		follow(node, outsider);
-	expect_late_handover(0);
+	begin_with_partner(LINK);
+	outsider = holder();
+	*partner_entry_of(outsider) = (struct lb_announced){0};
+	site_run(10000);
+	first = site.router_cache[PARTNER_ADDRESS];
+	site.nodes[first].first.table.leaving_ms = site.now_ms;
+	site_run(2000);
+	assert_int_not_equal(site.router_cache[PARTNER_ADDRESS], first);
+	assert_int_equal(holder(), outsider);
 }
 
 static void test_an_address_apart_from_the_tied_ones_is_handed_over(void **state)
@@ -190,7 +169,7 @@ static const struct election *relieve(int first)
 	site.nodes[first].is_drained = true;
 	while (site.router_cache[0] == first)
 		site_step();
-	return &site.nodes[site.router_cache[0]].election;
+	return &site.nodes[site.router_cache[0]].first.election;
 }
 
 static void test_a_successor_awaits_the_last_copies_for_a_second_at_most(void **state)
@@ -234,7 +213,7 @@ static void test_the_successor_of_a_dead_holder_awaits_no_copies(void **state)
 	node_power_off(first);
 	while (site.router_cache[0] == first)
 		site_step();
-	assert_false(election_awaits_last_copies(&site.nodes[holder()].election, site.now_ms));
+	assert_false(election_awaits_last_copies(&site.nodes[holder()].first.election, site.now_ms));
 }
 
 /* The holder gives the address up without a word, and goes on copying. Runs until the moment in which the router follows. */
@@ -246,7 +225,7 @@ static const struct election *interrupt(int first)
 	site.nodes[first].is_drained = true;
 	while (site.router_cache[0] == first)
 		site_step();
-	return &site.nodes[site.router_cache[0]].election;
+	return &site.nodes[site.router_cache[0]].first.election;
 }
 
 static void test_the_successor_of_an_interrupted_holder_awaits_its_copies(void **state)
@@ -259,7 +238,7 @@ static void test_the_successor_of_an_interrupted_holder_awaits_its_copies(void *
 	first = holder();
 	successor = interrupt(first);
 	assert_true(election_awaits_last_copies(successor, site.now_ms));
-	assert_true(election_hands_over_until(&site.nodes[first].election) > site.now_ms);
+	assert_true(election_hands_over_until(&site.nodes[first].first.election) > site.now_ms);
 	site_run(ELECTION_TICK_MS + 2 * STEP_MS);
 	assert_false(election_awaits_last_copies(successor, site.now_ms));
 }
@@ -282,11 +261,10 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup(test_a_node_relays_only_while_another_one_holds_the_addresses, seed),
-	    cmocka_unit_test_setup(test_a_former_holder_waits_until_its_other_family_has_yielded_too, seed),
-	    cmocka_unit_test_setup(test_a_former_holder_whose_link_returns_waits_too, seed),
-	    cmocka_unit_test_setup(test_a_dead_holders_address_goes_where_the_other_family_has_gone, seed),
-	    cmocka_unit_test_setup(test_a_handover_waits_for_the_other_familys_election, seed),
-	    cmocka_unit_test_setup(test_an_address_stays_where_the_other_family_stays, seed),
+	    cmocka_unit_test_setup(test_tied_families_move_in_one_tick, seed),
+	    cmocka_unit_test_setup(test_the_holder_of_ipv4_gathers_ipv6, seed),
+	    cmocka_unit_test_setup(test_a_holder_that_loses_the_router_of_one_link_is_relieved, seed),
+	    cmocka_unit_test_setup(test_a_standby_that_has_missed_the_removal_of_a_link_takes_nothing_else, seed),
 	    cmocka_unit_test_setup(test_an_address_apart_from_the_other_family_is_handed_over, seed),
 	    cmocka_unit_test_setup(test_an_address_apart_from_the_tied_ones_is_handed_over, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_the_last_copies_for_a_second_at_most, seed),

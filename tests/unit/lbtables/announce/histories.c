@@ -53,6 +53,11 @@ static int serving(void)
 	return site.router_cache[0];
 }
 
+static bool is_partner_at(int node)
+{
+	return !site.plan.partner_link || (site.router_cache[PARTNER_ADDRESS] == node && partner_entry_of(node)->term);
+}
+
 static void step(void)
 {
 	const int before = serving();
@@ -83,7 +88,8 @@ static void expect_to_stay(int holder, uint32_t ms)
 
 		step();
 		expect(serving() == holder && entry_of(holder)->term && site_count_holders(0) == 1, "the address stays");
-		expect(site.nodes[holder].exports || !exported || site.nodes[holder].table.leaving_ms, "the route stays");
+		expect(is_partner_at(holder), "the address stays in the other family");
+		expect(site.nodes[holder].exports || !exported || site.nodes[holder].first.table.leaving_ms, "the route stays");
 	}
 }
 
@@ -93,7 +99,7 @@ static void expect_to_serve(int holder, uint32_t ms)
 
 	for (uint32_t done = 0; done < ms; done += STEP_MS) {
 		step();
-		if (serving() != holder)
+		if (serving() != holder || !is_partner_at(holder))
 			astray_ms += STEP_MS;
 		expect(entry_of(holder)->term && astray_ms <= RETURN_MS, "a former holder leaves the address to its successor");
 	}
@@ -108,8 +114,11 @@ static void expect_one_holder(void)
 		expect(holder != NOBODY && entry_of(holder)[i].term, "the router knows the holder");
 		expect(!site.plan.is_tied || holder == serving(), "tied addresses are together");
 	}
-	for (int node = 0; node < site.plan.node_count; node++)
+	expect(is_partner_at(serving()), "tied families are together");
+	for (int node = 0; node < site.plan.node_count; node++) {
+		expect(node == serving() || !partner_entry_of(node)->term, "the other family has one holder");
 		expect(site.nodes[node].exports, "each healthy node exports the route");
+	}
 }
 
 /* -- faults ------------------------------------------------------------------------------------- */
@@ -157,7 +166,7 @@ static void repair(int node)
 	site.losses[node] = (struct loss){0};
 	n->is_hung = false;
 	n->is_drained = false;
-	if (!n->has_daemon || n->table.leaving_ms) {
+	if (!n->has_daemon || n->first.table.leaving_ms) {
 		n->is_earlier = n->is_earlier && random_below(2);
 		node_start(node);
 	}
@@ -178,7 +187,7 @@ static void inflict(enum fault fault, int node)
 	static const char *const names[FAULTS] = {
 	    [HANG] = "hangs", [KILL] = "loses its daemon", [LOSE_POWER] = "loses power", [LOSE_CARRIER] = "loses its carrier",
 	    [STOP] = "stops", [DRAIN] = "drains"};
-	static const enum traffic ports[] = {ARP, COPIES, CONTROL, CHECKS};
+	static const enum traffic ports[] = {ARP, COPIES, CONTROL, CHECKS, OF_PARTNER};
 	struct node *n = &site.nodes[node];
 
 	if (names[fault])
@@ -206,10 +215,10 @@ static void inflict(enum fault fault, int node)
 		lose(node, in_some_direction(1 + random_below(99), EVERYTHING));
 		break;
 	case LOSE_A_PORT:
-		lose(node, in_some_direction(random_below(2) ? 100 : 1 + random_below(99), ports[random_below(4)]));
+		lose(node, in_some_direction(random_below(2) ? 100 : 1 + random_below(99), ports[random_below(5)]));
 		break;
 	case STOP:
-		n->table.leaving_ms = site.now_ms;
+		n->first.table.leaving_ms = site.now_ms;
 		break;
 	case DRAIN:
 		n->is_drained = true;
@@ -318,6 +327,7 @@ static int expect_successor(int holder, uint32_t within_ms, uint64_t fault_ms)
 	expect(serving() != holder && entry_of(serving())->term, "a successor serves in time");
 	for (uint32_t i = 0; site.plan.is_tied && i < site.plan.address_count; i++)
 		expect(site.router_cache[i] == serving() || has_earlier_node(), "tied addresses move together");
+	expect(is_partner_at(serving()) || has_earlier_node(), "tied families move together");
 	return serving();
 }
 
@@ -342,10 +352,10 @@ static void expect_last_copies(int holder)
 	expect(announce_is_within(successor->copied_ms[holder], FLOWS_MS, site.now_ms), "the successor has the flows");
 	if (has_earlier_node())
 		return;
-	for (moved_ms = site.now_ms; election_awaits_last_copies(&successor->election, site.now_ms);)
+	for (moved_ms = site.now_ms; election_awaits_last_copies(&successor->first.election, site.now_ms);)
 		step();
 	expect(successor->copied_ms[holder] > moved_ms, "the successor opens no UDP flow before the last copies");
-	moved_ms = successor->election.handover.taken_ms; /* another address may have moved a tick later */
+	moved_ms = successor->first.election.handover.taken_ms; /* another address may have moved a tick later */
 	expect(site.now_ms <= moved_ms + ELECTION_TICK_MS + 2ULL * STEP_MS, "the last copies come at once");
 }
 
@@ -366,6 +376,15 @@ static void lose_holder(int holder)
 
 	disable_other_standbys(holder);
 	inflict(faults[random_below(site.nodes[holder].is_earlier ? 2 : 4)], holder);
+	expect_no_failback(expect_successor(holder, FAILOVER_MS, site.now_ms));
+}
+
+static void lose_second_link(int holder)
+{
+	if (site.plan.partner_link != SECOND_LINK || has_earlier_node())
+		return;
+	disable_other_standbys(holder);
+	lose(holder, in_some_direction(100, OF_PARTNER));
 	expect_no_failback(expect_successor(holder, FAILOVER_MS, site.now_ms));
 }
 
@@ -423,6 +442,8 @@ static struct site_plan draw_plan(void)
 	plan.address_count = random_below(2) ? 1 : 2 + random_below(3);
 	plan.ipv6 = random_below(2);
 	plan.is_tied = random_below(3);
+	if (plan.is_tied && !plan.ipv6 && random_below(2))
+		plan.partner_link = random_below(2) ? LINK : SECOND_LINK;
 	if (site.earlier) {
 		plan.earlier_nodes = 1 + random_below((1U << plan.node_count) - 2);
 	} else {
@@ -436,14 +457,15 @@ static void play(void)
 {
 	static void (*const episodes[])(int holder) = {
 	    trouble_standbys, trouble_standbys, cut_standby_from_holder, lose_daemon, stop_all_daemons, hand_over,
-	    lose_holder,      lose_holder,      change_without_holder,   split,       overlap_faults};
+	    lose_holder,      lose_holder,      change_without_holder,   split,       overlap_faults,   lose_second_link};
 	const struct site_plan *plan = &site.plan;
 
 	site.random_state = seed * 0x9e3779b97f4a7c15ULL;
 	site_begin(draw_plan());
-	tell("%d nodes (earlier: %#x), %u addresses, IPv6 %d, tied %d, ARP suppressed %d, gratuitous ARP ignored %d",
-	     plan->node_count, plan->earlier_nodes, plan->address_count, plan->ipv6, plan->is_tied, plan->suppresses_arp,
-	     plan->ignores_gratuitous_arp);
+	tell(
+	    "%d nodes (earlier: %#x), %u addresses, IPv6 %d, tied %d, partner's link %u, ARP suppressed %d, gratuitous ARP ignored %d",
+	    plan->node_count, plan->earlier_nodes, plan->address_count, plan->ipv6, plan->is_tied, plan->partner_link,
+	    plan->suppresses_arp, plan->ignores_gratuitous_arp);
 	pass(SETTLE_MS);
 	expect_one_holder();
 	for (int i = 0; i < EPISODES; i++) {

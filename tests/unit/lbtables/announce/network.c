@@ -16,11 +16,11 @@ uint32_t random_below(uint32_t bound)
 }
 
 /* 10.99.0.N or 2001:db8::ab:cdN */
-struct ip_address network_address(int number)
+struct ip_address network_address(int number, bool ipv6)
 {
 	const struct in6_addr address6 = {.s6_addr = {0x20, 0x01, 0x0d, 0xb8, [13] = 0xab, 0xcd, (uint8_t)number}};
 
-	return site.plan.ipv6 ? ip_address_of6(address6) : ip_address_of4((struct in_addr){htonl(0x0a630000U + (uint32_t)number)});
+	return ipv6 ? ip_address_of6(address6) : ip_address_of4((struct in_addr){htonl(0x0a630000U + (uint32_t)number)});
 }
 
 struct lb_announced network_entry(int station, int address)
@@ -31,7 +31,19 @@ struct lb_announced network_entry(int station, int address)
 				     .methods = LB_ANNOUNCE_ARP};
 }
 
-static bool is_lost(const struct loss *loss, uint32_t percent, int other, enum traffic traffic)
+static bool is_ipv6(const uint8_t *frame)
+{
+	if (lb_load16(frame + LB_ETH_TYPE) == LB_ETHERTYPE_MESSAGE_BE)
+		return frame[LB_MESSAGE_FAMILY] == 6;
+	return lb_load16(frame + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE;
+}
+
+bool network_is_partners(const uint8_t *frame)
+{
+	return site.plan.partner_link && is_ipv6(frame);
+}
+
+static bool is_lost(const struct loss *loss, uint32_t percent, int other, unsigned int traffic)
 {
 	return percent && (loss->traffic & traffic) && !(loss->spared >> other & 1) && random_below(100) < percent;
 }
@@ -43,9 +55,9 @@ static bool is_on_link(int station)
 	return station != FOREIGN || site.plan.has_foreign;
 }
 
-bool network_passes(int from, int to, enum traffic traffic)
+bool network_passes(int from, int to, unsigned int traffic)
 {
-	if (!is_on_link(from) || !is_on_link(to) || (traffic == MESSAGES && site.plan.drops_messages))
+	if (!is_on_link(from) || !is_on_link(to) || ((traffic & MESSAGES) && site.plan.drops_messages))
 		return false;
 	return !is_lost(&site.losses[from], site.losses[from].out_percent, to, traffic) &&
 	       !is_lost(&site.losses[to], site.losses[to].in_percent, from, traffic);
@@ -53,7 +65,7 @@ bool network_passes(int from, int to, enum traffic traffic)
 
 /* ARP and neighbour discovery in common terms. Addresses are their last bytes. */
 struct plain {
-	bool is_request, is_gratuitous;
+	bool ipv6, is_request, is_gratuitous;
 	int sender, target;
 };
 
@@ -61,8 +73,9 @@ static struct plain read_plain(const uint8_t *frame)
 {
 	const uint8_t *arp = frame + LB_ETH_LEN;
 
-	if (site.plan.ipv6)
-		return (struct plain){.is_request = frame[LB_ND_TYPE] == LB_ND_SOLICITATION,
+	if (is_ipv6(frame))
+		return (struct plain){.ipv6 = true,
+				      .is_request = frame[LB_ND_TYPE] == LB_ND_SOLICITATION,
 				      .is_gratuitous = frame[LB_ND_FLAGS] == LB_ND_OVERRIDE,
 				      .sender = frame[LB_ETH_LEN + LB_IP6_SADDR + 15],
 				      .target = frame[LB_ND_TARGET + 15]};
@@ -76,14 +89,14 @@ static struct plain read_plain(const uint8_t *frame)
 static void write_plain(uint8_t *frame, int from, int to, struct plain plain)
 {
 	const struct lb_announced entry = network_entry(from, plain.target);
-	const struct ip_address sender = network_address(plain.sender);
-	const struct ip_address target = network_address(plain.is_request ? plain.target : plain.sender);
+	const struct ip_address sender = network_address(plain.sender, plain.ipv6);
+	const struct ip_address target = network_address(plain.is_request ? plain.target : plain.sender, plain.ipv6);
 	const struct lb_nd_message message = {.from = address6_pack(&sender.in6),
 					      .type = plain.is_request ? LB_ND_SOLICITATION : LB_ND_ADVERTISEMENT,
 					      .flags = plain.is_request ? 0 : LB_ND_SOLICITED};
 
 	memset(frame, 0, LB_ND_FRAME);
-	if (site.plan.ipv6) {
+	if (plain.ipv6) {
 		lb_nd_write(frame, NULL, &entry, address6_pack(&target.in6), &message, 0);
 	} else {
 		lb_write_arp_request(frame, &entry, ip_address_to4(sender).s_addr);
@@ -104,17 +117,18 @@ static bool neighbour_receive(int station, uint8_t *frame)
 		site.router_cache[plain.sender - FIRST_ADDRESS] = from;
 	if (!plain.is_request || plain.is_gratuitous || plain.target != own)
 		return false;
-	write_plain(frame, station, from, (struct plain){.sender = own, .target = plain.sender});
+	write_plain(frame, station, from, (struct plain){.ipv6 = plain.ipv6, .sender = own, .target = plain.sender});
 	return true;
 }
 
 /* Each answer goes back to the sender, and so on. */
 static void exchange(int from, int to, const uint8_t *sent, uint32_t length, enum traffic traffic)
 {
+	const unsigned int family = network_is_partners(sent) ? OF_PARTNER : 0;
 	uint8_t frame[LB_ND_FRAME] = {0};
 
 	memcpy(frame, sent, length);
-	for (int hops = 1; network_passes(from, to, traffic); hops++) {
+	for (int hops = 1; network_passes(from, to, traffic | family); hops++) {
 		const int answering = to;
 
 		if (!(to < NODES ? node_receive(to, frame) : neighbour_receive(to, frame)))
@@ -133,7 +147,8 @@ static void answer_for_neighbour(int node, struct plain request)
 
 	if (!request.is_request || (request.target != ROUTER && request.target != SERVER))
 		return;
-	write_plain(frame, request.target, node, (struct plain){.sender = request.target, .target = request.sender});
+	write_plain(frame, request.target, node,
+		    (struct plain){.ipv6 = request.ipv6, .sender = request.target, .target = request.sender});
 	node_receive(node, frame);
 }
 
@@ -159,7 +174,8 @@ int network_resolve(void)
 {
 	uint8_t frame[LB_ND_FRAME];
 
-	write_plain(frame, ROUTER, NOBODY, (struct plain){.is_request = true, .sender = ROUTER, .target = FIRST_ADDRESS});
+	write_plain(frame, ROUTER, NOBODY,
+		    (struct plain){.ipv6 = site.plan.ipv6, .is_request = true, .sender = ROUTER, .target = FIRST_ADDRESS});
 	network_send(ROUTER, frame, sizeof(frame));
 	return site.router_cache[0];
 }
@@ -169,7 +185,7 @@ void network_answer_for(int station)
 	for (int to = 0; to < site.plan.node_count; to++) {
 		uint8_t frame[LB_ND_FRAME];
 
-		write_plain(frame, station, to, (struct plain){.sender = FIRST_ADDRESS, .target = to});
+		write_plain(frame, station, to, (struct plain){.ipv6 = site.plan.ipv6, .sender = FIRST_ADDRESS, .target = to});
 		node_receive(to, frame);
 	}
 }

@@ -9,20 +9,35 @@
  *      +---------+----------+----------+-----------+     a switch that loses frames
  *
  * The nodes announce site.address_count addresses by ARP or neighbour discovery, and one more by a route.
+ * With a partner those are IPv4, and one IPv6 address is tied to them.
  */
 #include "lbtables/announce/election.h"
 #include "tests/unit/lbtables/announce/earlier.h"
 
 enum { NODES = 5, ROUTER = NODES, SERVER, FOREIGN, STATIONS, NOBODY = -1 };
 enum { LINK = 2, STEP_MS = 10, ADDRESSES_MAX = 50, FIRST_ADDRESS = 200, INBOX = LB_HEARD_QUEUE };
+enum { SECOND_LINK = LINK + 1, PARTNER_ADDRESS = ADDRESSES_MAX - 1 };
 
 /* What a loss applies to. */
-enum traffic { ARP = 1, MESSAGES = 2, COPIES = 4, CONTROL = 8, CHECKS = 16, EVERYTHING = 31 };
+enum traffic { ARP = 1, MESSAGES = 2, COPIES = 4, CONTROL = 8, CHECKS = 16, EVERYTHING = 31, OF_PARTNER = 32 };
 
 struct loss {
 	uint32_t in_percent, out_percent;
 	unsigned int traffic;
 	unsigned int spared; /* a bit for each station whose frames pass */
+};
+
+/* Only the parts in use are zeroed. */
+struct family {
+	union {
+		struct lb_announce table;
+		struct lb_announce6 table6;
+	};
+	uint32_t link;
+	uint32_t inbox_first, inbox_end;
+	struct lb_heard inbox[INBOX];
+	struct election election;
+	struct earlier_node earlier;
 };
 
 struct node {
@@ -39,21 +54,14 @@ struct node {
 	uint64_t peer_revision[NODES]; /* as told with those */
 	bool is_waiting, exports;
 	uint32_t arp_frames; /* that it has sent */
-	uint32_t inbox_first, inbox_end;
-	/* site_begin zeroes only what it uses of these. */
-	union {
-		struct lb_announce table;
-		struct lb_announce6 table6;
-	};
-	struct lb_heard inbox[INBOX];
-	struct election election;
-	struct earlier_node earlier;
+	struct family first, partner;
 };
 
 struct site_plan {
 	int node_count;
 	uint32_t address_count;
 	bool ipv6, is_tied;
+	uint32_t partner_link; /* LINK or SECOND_LINK; 0: there is no partner */
 	bool has_only_tasks;
 	bool knows_no_neighbour;
 	bool has_foreign;    /* which owns the first address */
@@ -77,8 +85,9 @@ uint32_t random_below(uint32_t bound);
 
 /* network.c */
 struct lb_announced network_entry(int station, int address);
-struct ip_address network_address(int number);
-bool network_passes(int from, int to, enum traffic traffic);
+struct ip_address network_address(int number, bool ipv6);
+bool network_is_partners(const uint8_t *frame);
+bool network_passes(int from, int to, unsigned int traffic);
 void network_send(int from, const uint8_t *frame, uint32_t length);
 /* The router asks for the first address, and returns what its cache then has. */
 int network_resolve(void);
@@ -100,6 +109,11 @@ bool node_receive(int node, uint8_t *frame);
 
 static inline struct lb_announced *entry_of(int node)
 {
-	return &site.nodes[node].table.entries[0];
+	return &site.nodes[node].first.table.entries[0];
+}
+
+static inline struct lb_announced *partner_entry_of(int node)
+{
+	return &site.nodes[node].partner.table.entries[0];
 }
 #endif
