@@ -214,15 +214,25 @@ static bool has_udp_port(const struct static_service *s)
 	return false;
 }
 
-static bool has_fullnat_server_on_director(const struct mesh *mesh, const struct static_service *s)
+/* BALANCING_IPV* of the service's fullnat servers that run on its directors. */
+static uint8_t families_on_directors(const struct mesh *mesh, const struct static_service *s)
 {
+	uint8_t families = 0;
+
 	for (const struct static_backend *b = s->backends; s->has_servers && b && b < s->backends + s->backend_count; b++) {
 		const struct static_node *node = static_node_at(mesh, b->address);
 
 		if (node && directs(s, (uint32_t)(node - mesh->nodes)) && b->forward == LB_FORWARD_FULLNAT)
-			return true;
+			families |= mesh_family_of(b->address);
 	}
-	return false;
+	return families;
+}
+
+static bool crosses_to_director(const struct mesh *mesh, const struct static_service *s)
+{
+	const uint8_t servers = families_on_directors(mesh, s);
+
+	return servers && (servers | balancing_families(&s->balancing, mesh->families)) == (BALANCING_IPV4 | BALANCING_IPV6);
 }
 
 /* keepalived assigns the address to an interface, so that node's kernel keeps what its own server sends there. */
@@ -248,10 +258,12 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	/* To its node's peers it is a removed server, which keeps only TCP connections. */
 	if (moves_from_loopback && (has_udp_port(s) || s->balancing.affinity_s))
 		return "UDP flows and affinity do not stay with a server at a loopback address; list each node's own address instead";
-	if (has_fullnat_server_on_director(mesh, s) && (s->server_options.flags & LB_POOL_PROXY))
+	if (families_on_directors(mesh, s) && (s->server_options.flags & LB_POOL_PROXY))
 		return "a server on a balancer gets no PROXY header from its own node; move it, or exclude that node by \"constraints\"";
-	if (has_fullnat_server_on_director(mesh, s) && has_source_of_keepalived(mesh, s))
+	if (families_on_directors(mesh, s) && has_source_of_keepalived(mesh, s))
 		return "a server on a balancer cannot answer a source that keepalived moves; use \"announce\": \"arp\", or \"forward\": \"dr\"";
+	if (crosses_to_director(mesh, s))
+		return "a server on a balancer gets no clients of the other family from its own node; make a service for each family";
 	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) && !moves_from_loopback)
 		return NULL;
 	if (directs(s, mesh->self) && !s->has_spares && director_count(mesh, s) == 1)

@@ -197,6 +197,7 @@ class CheckTest(Premises, unittest.TestCase):
                             ("each node's own address", self.says({"backends": on_loopback, "affinity": "1m"})),
                             ("PROXY header", self.says({"sources": [FRONT], "backends": on_nodes[1:], "proxy_protocol": True})),
                             ('remove "sync"', self.says({"backends": on_loopback}, sync=False)),
+                            ("other family", self.says({"addresses": in_both(FRONT), "sources": [FRONT], "backends": on_nodes[1:]})),
                             ("keepalived moves", self.says({"announce": "none", "sources": [FRONT], "backends": on_nodes}, vips=[FRONT])),
                             ("to one node", self.says({**routed, "forward": "nat"}))):
             self.assertRegex(said, f"^0 .*would not survive.*{words}")
