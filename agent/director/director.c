@@ -90,7 +90,6 @@ static void serve_command(struct director *d)
 		d->commands[d->command_count++] = (struct local_command){answer, mesh_apply_changes(d->setup.mesh)};
 }
 
-/* A node that loses its last address keeps its primary one, which names its local servers. */
 static bool read_host(struct director *d)
 {
 	struct host now;
@@ -99,8 +98,7 @@ static bool read_host(struct director *d)
 	if (host_read(d->uplink, &now))
 		return false;
 	changed = !host_equals(&now, &d->host);
-	now.primary = now.address_count ? now.primary : d->host.primary;
-	now.primary6 = now.addresses6.count ? now.primary6 : d->host.primary6;
+	host_inherit(&now, &d->host);
 	host_free(&d->host);
 	d->host = now;
 	return changed;

@@ -75,6 +75,11 @@ struct ip_address static_server_address(const struct host *host, const struct st
 
 uint8_t static_server_forward(const struct host *host, const struct static_backend *server)
 {
+	const struct ip_address of_uplink = host->of_uplink[ip_address_is6(server->address)];
+
+	/* Another way of forwarding would make it a new server, and end its UDP flows whenever a network manager reloads. */
+	if (ip_address_is_set(of_uplink) && ip_address_equals(of_uplink, server->address))
+		return LB_FORWARD_LOCAL;
 	return ip_address_is_loopback(server->address) || static_is_own(host, server->address) ? LB_FORWARD_LOCAL : server->forward;
 }
 

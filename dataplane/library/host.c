@@ -153,6 +153,8 @@ static void add_addresses6(const struct ifaddrs *all, const char *uplink, struct
 			continue;
 		if (!to->addresses6.count || !strcmp(a->ifa_name, uplink))
 			to->primary6 = address;
+		if (!strcmp(a->ifa_name, uplink))
+			to->of_uplink[1] = ip_address_of6(address);
 		to->addresses6.at[to->addresses6.count++] = address;
 	}
 	if (list)
@@ -174,11 +176,14 @@ int host_read(const char *uplink, struct host *host)
 	for (const struct ifaddrs *a = all; a; a = a->ifa_next)
 		room++;
 	read.addresses = calloc(room, sizeof(*read.addresses));
-	for (int others = 0; read.addresses && others <= 1; others++)
+	for (int others = 0; read.addresses && others <= 1; others++) {
 		for (const struct ifaddrs *a = all; a; a = a->ifa_next)
 			if (address_of(a).s_addr && (others || !strcmp(interface_of(a, name), uplink)) &&
 			    !host_has(&read, address_of(a)))
 				read.addresses[read.address_count++] = address_of(a);
+		if (!others && read.address_count)
+			read.of_uplink[0] = ip_address_of4(read.addresses[0]);
+	}
 	read.addresses6.at = calloc(room, sizeof(*read.addresses6.at));
 	if (read.addresses6.at)
 		add_addresses6(all, uplink, &read);
@@ -190,6 +195,17 @@ int host_read(const char *uplink, struct host *host)
 	read.primary = read.addresses[0];
 	*host = read;
 	return 0;
+}
+
+void host_inherit(struct host *host, const struct host *earlier)
+{
+	if (!host->address_count)
+		host->primary = earlier->primary;
+	if (!host->addresses6.count)
+		host->primary6 = earlier->primary6;
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
+		if (!ip_address_is_set(host->of_uplink[ipv6]))
+			host->of_uplink[ipv6] = earlier->of_uplink[ipv6];
 }
 
 void host_free(struct host *host)

@@ -15,6 +15,7 @@ struct host {
 	struct mesh_addresses6 addresses6; /* but for link-local, tentative and temporary ones */
 	struct in_addr primary;            /* the first of them; 0: there is none */
 	struct in6_addr primary6;          /* the uplink's oldest, else another interface's; all zeros: there is none */
+	struct ip_address of_uplink[2];    /* its last primary address in IPv4 and IPv6, also while it has none */
 	bool unknown;                      /* the caller forwards, so the machine's interfaces, addresses and routes do not count */
 };
 
@@ -24,6 +25,8 @@ int host_find_uplink(struct in_addr vtep, bool has_file, char uplink[IF_NAMESIZE
 
 /* 0 or a negative errno. The uplink need not exist. */
 int host_read(const char *uplink, struct host *host);
+/* A node that loses its last address keeps its primary one, which names its VTEP and its local servers. */
+void host_inherit(struct host *host, const struct host *earlier);
 void host_free(struct host *host);
 bool host_has(const struct host *host, struct in_addr address);
 bool host_equals(const struct host *a, const struct host *b);

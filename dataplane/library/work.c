@@ -60,7 +60,6 @@ int fairlead_fd(const struct fairlead *lb)
 	return lb ? lb->events : library_refuse_null("lb");
 }
 
-/* A node that loses its last address keeps its primary one, which names its VTEP and its local servers. */
 int library_read_addresses(struct fairlead *lb, struct error *error)
 {
 	struct host now;
@@ -72,10 +71,8 @@ int library_read_addresses(struct fairlead *lb, struct error *error)
 	lb->addresses_unread = err;
 	if (err)
 		return error_set(error, err, "cannot list the node's addresses: %s", strerror(-err));
-	if (lb->has_committed && !now.address_count)
-		now.primary = lb->host.primary;
-	if (lb->has_committed && !now.addresses6.count)
-		now.primary6 = lb->host.primary6;
+	if (lb->has_committed)
+		host_inherit(&now, &lb->host);
 	if (lb->has_committed && !host_equals(&now, &lb->host)) {
 		lb->pending |= FAIRLEAD_ADDRESSES_CHANGED;
 		lb->stale |= !lb->committed->node_count || mesh_has_servers(lb->committed);

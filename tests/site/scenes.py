@@ -96,6 +96,23 @@ def holder_reconfigured(site):
         suffer(site, "the holder loses its filters", DEATH, faults.qdisc_deleted(site, site.holder), 0)
 
 
+@scene(on_nodes=True, family="6")
+def server_node_reconfigured(site):
+    """The servers run on two of the nodes, and a network manager reloads on one holder after another."""
+    for _ in range(4):
+        suffer(site, "the holder's network is reloaded", ORDERLY, faults.network_reloaded(site, site.holder), 0)
+
+
+@scene(forward="dr")
+def direct_route_reconfigured(site):
+    """While a network manager reloads, the holder's only route to its dr servers is a management network's default route."""
+    gateway = site.farm.add("management", "inner")
+    for node in site.nodes:
+        node.host.run(f"ip route add default via {gateway.ip} metric 2000")
+    for _ in range(4):
+        suffer(site, "the holder's network is reloaded", ORDERLY, faults.network_reloaded(site, site.holder), 0)
+
+
 @scene()
 def holder_lossy(site):
     """The holder's link loses 30 % of its frames."""

@@ -166,7 +166,7 @@ static void follow_route(struct dataplane *dp, uint32_t id, bool has_grace)
 		if (ip_address_is6(to) && t->ipv6.servers)
 			director_set_route6(&t->ipv6.servers[id], &hop->address.in6, &found.source.in6);
 	}
-	if (has_grace && !route.ifindex && err == -ENETUNREACH && is_running(dp, s->ifindex))
+	if (has_grace && !route.ifindex && (!err || err == -ENETUNREACH) && is_running(dp, s->ifindex))
 		dp->servers.routes.awaits_route = true;
 	else
 		director_set_route(s, &route);
