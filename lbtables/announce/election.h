@@ -76,6 +76,12 @@ struct election_handover {
 	uint32_t patience_ms; /* for its last copies */
 };
 
+/* The last takeover from a holder whose silence a witness has confirmed. */
+struct election_succession {
+	uint64_t at_ms;
+	uint32_t former_be;
+};
+
 /* The caller zeroes it, and keeps the first part current. */
 struct election {
 	struct lb_announce *table;
@@ -94,6 +100,7 @@ struct election {
 	struct election_facts facts;
 	struct standing_lag lag;
 	struct election_handover handover;
+	struct election_succession succession;
 	uint64_t claimed_ms;                       /* when it last heard the daemon of a holder */
 	struct standing_revision claimed_revision; /* the latest that a holder has had */
 	uint64_t now_ms;

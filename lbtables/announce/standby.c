@@ -20,6 +20,7 @@ enum {
 	BIDDING_TICKS_OUTBID = 8, /* on top of either */
 	BID_MS = 350,
 	LOSSY_CLAIM_MS = 4000,
+	ADMISSION_MS = 2000, /* in which a holder notices that one of its links has failed */
 	INTRODUCTION_TICKS = 50,
 	/* The holder of the other tied addresses goes first. With the bids, this must end before a daemon that stops gives up. */
 	APART_TICKS = 10,
@@ -34,7 +35,8 @@ enum {
 /* Where the tied addresses are as a tick begins. */
 struct ties {
 	bool holds_some, holds_ipv4;
-	bool leaves_some; /* to a live holder that it does not outrank */
+	bool holds_witnessed; /* on a link without a witness, the node may hold an address only because it is cut off */
+	bool leaves_some;     /* to a live holder that it does not outrank */
 };
 
 static bool is_tied_elsewhere(const struct election *e, const struct lb_announced *entry)
@@ -78,11 +80,11 @@ static uint8_t holder_readiness(const struct election *e, const struct lb_announ
 }
 
 /* A node that has never heard its router is no better than a holder that has lost its own. */
-static int own_rank(const struct election *e, const struct lb_announced *entry)
+static int lead_over_holder(const struct election *e, const struct lb_announced *entry)
 {
 	const uint8_t shared = e->has_unheard_router ? entry->holder_unserved & STANDING_LOST_ROUTE : 0;
 
-	return rank(e, e->readiness, entry->unserved | shared);
+	return rank(e, e->readiness, entry->unserved | shared) - rank(e, holder_readiness(e, entry), entry->holder_unserved);
 }
 
 static bool has_tied_ipv4(const struct election *e, uint32_t holder_be)
@@ -98,6 +100,8 @@ static bool gathers(const struct election *e, const struct lb_announced *entry, 
 {
 	if (!ties.holds_some)
 		return false;
+	if (!ties.holds_witnessed && !ADDRESS_OF(e, entry)->link->is_blind)
+		return false;
 	if (ties.holds_ipv4 != has_tied_ipv4(e, entry->holder_vtep_be))
 		return ties.holds_ipv4;
 	return e->table->vtep_be > entry->holder_vtep_be;
@@ -106,7 +110,7 @@ static bool gathers(const struct election *e, const struct lb_announced *entry, 
 /* Rule 4. */
 static bool outranks_holder(const struct election *e, const struct lb_announced *entry, struct ties ties)
 {
-	const int lead = own_rank(e, entry) - rank(e, holder_readiness(e, entry), entry->holder_unserved);
+	const int lead = lead_over_holder(e, entry);
 
 	if (entry->holder_has_other_key)
 		return false;
@@ -253,17 +257,14 @@ static bool is_vacant(const struct election *e, const struct lb_announced *entry
 	return entry->foreign_ms > entry->holder_ms || !is_recent(e, entry->holder_ms, ANNOUNCE_HOLDER_MS);
 }
 
-/* As opposed to a holder that has dropped this one address. One that has lost a family's link tells the other that it is drained. */
+/* As opposed to a holder that has dropped this one address. */
 static bool has_holder_left_link(const struct election *e, const struct lb_announced *entry)
 {
 	if (is_vacant(e, entry))
 		return false;
-	FOR_EACH_ENTRY_OF_BOTH (e, family, other) {
-		if (family != e && other->holder_readiness == LB_NODE_DRAINED)
-			continue;
-		if (queries_have_same_holder(other, entry) && hears_holder(family, other))
+	FOR_EACH_ENTRY (e, other)
+		if (queries_have_same_holder(other, entry) && hears_holder(e, other))
 			return false;
-	}
 	return true;
 }
 
@@ -308,8 +309,9 @@ static uint32_t rounds_needed(const struct election *e, const struct lb_announce
 static bool is_round_confirmed(const struct election *e, const struct lb_announced *entry)
 {
 	const struct witness_link *link = ADDRESS_OF(e, entry)->link;
+	const bool may_be_cut_off = link->is_blind && is_tied(e, entry) && e->is_in_doubt; /* as another link's witness shows */
 
-	if (link->is_confirmed)
+	if (link->is_confirmed && !may_be_cut_off)
 		return true;
 	return is_vacant(e, entry) && witness_count_missing(link, e->now_ms) >= e->facts.node_count;
 }
@@ -384,12 +386,16 @@ static bool tick_address(struct election *e, const struct lb_announced *entry, s
 	return succeeds(e, entry, ties);
 }
 
+static bool is_missed(const struct election *e, const struct lb_announced *entry)
+{
+	return !hears_holder(e, entry) && is_round_confirmed(e, entry) && !is_vouched_for(e, &ADDRESS_OF(e, entry)->standby);
+}
+
 /* Rule 9. */
 static void take(struct election *e, struct lb_announced *entry)
 {
 	const bool is_holder_done = hears_holder(e, entry) || has_holder_left_link(e, entry);
-	/* A holder that lacks one link serves nobody, whatever rank it still tells on another. */
-	const bool is_rank_void = !hears_holder(e, entry) && !has_older_configuration(e) && !ADDRESS_OF(e, entry)->offer.is_useless;
+	const bool is_silent = !hears_holder(e, entry);
 	const uint32_t holder_be = entry->holder_vtep_be;
 
 	holder_take(e, entry);
@@ -398,9 +404,30 @@ static void take(struct election *e, struct lb_announced *entry)
 	FOR_EACH_ENTRY_OF_BOTH (e, family, other) {
 		if (!is_tied_elsewhere(family, other) || is_vacant(family, other) || other->holder_vtep_be != holder_be)
 			continue;
-		if (is_rank_void || other->unserved <= other->holder_unserved)
+		if (is_silent && !is_missed(family, other))
+			continue;
+		if (other->unserved <= other->holder_unserved)
 			holder_take(family, other);
 	}
+	if (!is_silent || ADDRESS_OF(e, entry)->link->is_blind)
+		return;
+	FOR_EACH_FAMILY (e, family)
+		family->succession = (struct election_succession){.former_be = holder_be, .at_ms = e->now_ms};
+}
+
+/*
+ * Rule 9, after a takeover on another link. That silence may have been this node's fault, so the holder must admit its trouble.
+ * A kernel without its daemon cannot, nor can a node of 9bc188d2.
+ */
+static bool completes_succession(const struct election *e, const struct lb_announced *entry)
+{
+	if (!is_recent(e, e->succession.at_ms, ADMISSION_MS) || entry->holder_vtep_be != e->succession.former_be)
+		return false;
+	if (!is_tied_elsewhere(e, entry) || !hears_holder(e, entry) || entry->holder_has_other_key)
+		return false;
+	if (!is_recent(e, e->claimed_ms, DEAD_MS))
+		return lead_over_holder(e, entry) >= 0;
+	return lead_over_holder(e, entry) > 0;
 }
 
 static struct ties find_ties(const struct election *e)
@@ -412,6 +439,7 @@ static struct ties find_ties(const struct election *e)
 			continue;
 		ties.holds_some = true;
 		ties.holds_ipv4 |= !family->ipv6;
+		ties.holds_witnessed |= !ADDRESS_OF(family, entry)->link->is_blind;
 	}
 	FOR_EACH_ENTRY_OF_BOTH (e, family, entry)
 		ties.leaves_some |= stays_with_holder(family, entry, ties);
@@ -432,4 +460,7 @@ void standby_tick(struct election *e)
 		else if (tick_address(family, entry, ties))
 			take(family, entry);
 	}
+	FOR_EACH_ENTRY_OF_BOTH (e, family, entry)
+		if (completes_succession(family, entry))
+			holder_take(family, entry);
 }

@@ -9,6 +9,7 @@ enum {
 	SOUND_PROBE_TICKS = 10,
 	SILENT_PROBE_TICKS = 3,
 	BUSY_PROBES = 4,
+	MISSED_NODES_TICKS = 4,
 	LOST_TICKS = 20,
 	LOST_ROUTER_TICKS = 25,
 	NODE_MS = 450,   /* a node that works is heard twice in this time */
@@ -256,6 +257,8 @@ void witness_tick(struct witness_link *link, bool has_peers, uint64_t now_ms)
 	link->silent_nodes_ticks++;
 	retry_router(link);
 	if (!witness_is_sound(link) || !count_probes(link, SOUND_PROBE_TICKS))
+		witness_hurry(link, now_ms);
+	if (link->silent_nodes_ticks == MISSED_NODES_TICKS) /* a holder then tells its doubt on its other links */
 		witness_hurry(link, now_ms);
 }
 

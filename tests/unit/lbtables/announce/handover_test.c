@@ -47,6 +47,14 @@ static void run_with_families_together(uint32_t ms)
 	}
 }
 
+static void run_with_holder(int node, uint32_t ms)
+{
+	for (uint32_t done = 0; done < ms; done += STEP_MS) {
+		site_step();
+		assert_int_equal(holder(), node);
+	}
+}
+
 static void test_tied_families_move_in_one_tick(void **state)
 {
 	int first, second;
@@ -108,10 +116,70 @@ static void test_a_standby_that_has_missed_the_removal_of_a_link_takes_nothing_e
 	for (int node = 0; node < NODES; node++)
 		if (node != behind)
 			*partner_entry_of(node) = (struct lb_announced){0};
-	for (int ms = 0; ms < 10000; ms += STEP_MS) {
-		site_step();
-		assert_int_equal(holder(), first);
+	run_with_holder(first, 10000);
+}
+
+static void forget_partners_witnesses(int node)
+{
+	struct witness_link *link = site.nodes[node].partner.election.links;
+
+	for (int i = 0; i < WITNESSES_MAX; i++)
+		witness_remove(link, &link->witnesses[i]);
+}
+
+static void test_a_deaf_standby_needs_a_witness_in_only_one_family(void **state)
+{
+	int first, deaf;
+
+	(void)state;
+	begin_with_partner(LINK);
+	first = holder();
+	deaf = (first + 1) % NODES;
+	forget_partners_witnesses(deaf);
+	site.losses[deaf] = (struct loss){100, 0, EVERYTHING, 0};
+	run_with_holder(first, 10000);
+	assert_int_equal(partner_entry_of(deaf)->takeovers, 0);
+}
+
+static void test_a_standby_that_is_cut_off_a_quiet_link_takes_nothing_else(void **state)
+{
+	(void)state;
+	for (int has_daemon = 0; has_daemon <= 1; has_daemon++) {
+		int first, cut_off;
+
+		begin_with_partner(SECOND_LINK);
+		first = holder();
+		cut_off = (first + 1) % NODES;
+		site.nodes[first].has_daemon = has_daemon;
+		forget_partners_witnesses(cut_off);
+		site.losses[cut_off] = (struct loss){100, 100, OF_PARTNER, 0};
+		run_with_holder(first, 10000);
 	}
+}
+
+static void test_a_standby_that_hears_no_node_on_one_link_takes_nothing_else(void **state)
+{
+	int first;
+
+	(void)state;
+	begin_with_partner(SECOND_LINK);
+	first = holder();
+	site.losses[(first + 1) % NODES] = (struct loss){100, 100, OF_PARTNER, 1U << ROUTER};
+	run_with_holder(first, 10000);
+}
+
+static void test_a_holder_without_a_daemon_loses_all_addresses_with_one_link(void **state)
+{
+	int first;
+
+	(void)state;
+	begin_with_partner(SECOND_LINK);
+	first = holder();
+	site.nodes[first].has_daemon = false;
+	run_with_holder(first, 5000);
+	site.losses[first] = (struct loss){100, 100, OF_PARTNER, 0};
+	run_with_families_together(1500);
+	assert_int_not_equal(holder(), first);
 }
 
 /* A daemon that stops waits 3 s. */
@@ -265,6 +333,10 @@ int main(void)
 	    cmocka_unit_test_setup(test_the_holder_of_ipv4_gathers_ipv6, seed),
 	    cmocka_unit_test_setup(test_a_holder_that_loses_the_router_of_one_link_is_relieved, seed),
 	    cmocka_unit_test_setup(test_a_standby_that_has_missed_the_removal_of_a_link_takes_nothing_else, seed),
+	    cmocka_unit_test_setup(test_a_deaf_standby_needs_a_witness_in_only_one_family, seed),
+	    cmocka_unit_test_setup(test_a_standby_that_is_cut_off_a_quiet_link_takes_nothing_else, seed),
+	    cmocka_unit_test_setup(test_a_standby_that_hears_no_node_on_one_link_takes_nothing_else, seed),
+	    cmocka_unit_test_setup(test_a_holder_without_a_daemon_loses_all_addresses_with_one_link, seed),
 	    cmocka_unit_test_setup(test_an_address_apart_from_the_other_family_is_handed_over, seed),
 	    cmocka_unit_test_setup(test_an_address_apart_from_the_tied_ones_is_handed_over, seed),
 	    cmocka_unit_test_setup(test_a_successor_awaits_the_last_copies_for_a_second_at_most, seed),

@@ -25,7 +25,7 @@ RULES = ROOT / "lbtables/announce"
 
 # The file, its text, the faulty text, and the promise that must break.
 PLANTED = {
-    "a standby needs no witness": ("standby.c", "if (link->is_confirmed)", "if (true)", "the address stays"),
+    "a standby needs no witness": ("standby.c", "if (link->is_confirmed &&", "if (true ||", "the address stays"),
     "nobody vouches": ("standby.c", "if (is_vouched_for(e, s))", "if (false)", "the address stays"),
     "the oldest copies win": ("standing.c", "bid->copies_age_ms < other", "bid->copies_age_ms > other", "the successor has the flows"),
     "a live holder is relieved without its flows": ("standby.c", "if (!gets_flows(e, entry) &&", "if (false &&", "the address stays"),
