@@ -626,6 +626,7 @@ static void test_rate(void **state)
 	uint32_t unresolved = 0; /* ports whose SYNs tc charges, and the host build leaves to it */
 
 	assert_non_null(mapped);
+	p->floods = mapped;
 	for (uint32_t run = 0; run < 4; run++) {
 		p->tc_alone = run & 1;
 		pair_restart(p);

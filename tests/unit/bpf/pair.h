@@ -22,6 +22,7 @@ struct pair {
 	struct oracle oracle;
 	uint64_t counted[LB_REASONS_MAX]; /* BPF's counters less the host's */
 	uint64_t seen[HOOKS][LB_REASONS_MAX];
+	struct lb_floods *floods; /* BPF's, once a test uses the rate limit */
 	uint64_t runs, known_routes;
 	uint64_t forgotten;        /* how often pair_forget was called */
 	bool budget_spent;
@@ -113,6 +114,8 @@ static inline int pair_run_bpf(struct pair *p, enum hook hook, uint32_t ifindex,
 		if (now == env->ticks)
 			return err;
 		mirror_all(&p->bpf, env);
+		if (p->floods && env->floods)
+			memcpy(p->floods->rates, env->floods->rates, sizeof(p->floods->rates));
 		pair_pass_time(p, env->ticks - now);
 		env->ticks = now;
 		bpf_node_reasons(&p->bpf, p->counted);
