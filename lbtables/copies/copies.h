@@ -60,6 +60,7 @@ struct copies {
 	struct copy_key *keys;
 	struct lb_addr6 *clients6;
 	uint32_t entries, least_ticks; /* no open connection expires sooner */
+	uint16_t took_over;            /* the director's, which the sweep soon clears */
 	struct copy_ended *ended; /* a ring: flows that this node took over, for a first node that was cut off when they ended */
 	uint64_t ended_count, scanned_ns;
 	uint16_t server_ids[4 * LB_SERVERS_MAX]; /* a cache */

@@ -29,6 +29,15 @@ static enum urgency urgency_of_counted(uint64_t word, int32_t idle, enum copies_
 	return WITHOUT_HANDSHAKE;
 }
 
+/*
+ * Was the last copy of this UDP flow sent just after a takeover? The former holder may have opened one for the same client, and have had
+ * a reply that it could not deliver. Only a later time tells the peers which of the two lives.
+ */
+static bool may_have_rival(const struct copies *c, const struct copy_note *note, uint64_t word)
+{
+	return (word & LB_CONN_UDP) && c->took_over && (uint16_t)(note->tick - c->took_over) < LB_TICKS_COPY;
+}
+
 static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint32_t index, enum copies_occasion occasion)
 {
 	const struct lb_conn *conn = &env->tables->conns[index];
@@ -55,6 +64,8 @@ static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint
 	if (note->tick == seen.tick)
 		return NOT_DUE;
 	if (note->origin || age >= (conn->word & LB_CONN_UDP ? REFRESH_UDP_TICKS : REFRESH_TICKS))
+		return REFRESH;
+	if (may_have_rival(c, note, conn->word))
 		return REFRESH;
 	return 4 * age >= lb_conn_timeout(env, conn->addrs, conn->word) ? REFRESH : NOT_DUE;
 }
@@ -111,6 +122,7 @@ void copies_scan(struct copies *c, enum copies_occasion occasion)
 	uint64_t budgets[URGENCIES];
 
 	c->scanned_ns = c->now_ns;
+	c->took_over = LB_ONCE(env.tables->director->took_over) ?: c->took_over;
 	c->least_ticks = least_ticks(env.tables);
 	for (int i = 0; i < URGENCIES; i++)
 		budgets[i] = copies_a_second[i] * (occasion == COPIES_LAST || ms >= 1000 ? 1000 : ms + 1) / 1000;

@@ -306,6 +306,14 @@ def back_to_mute_holder(site):
         suffer(site, "its successor stops", ORDERLY, faults.stopped(site, site.holder), BRIEF_S)
 
 
+@scene(layouts=("pair",), layout="pair")
+def back_to_unrouted_holder(site):
+    """A holder without its own address opens flows, and cannot deliver their replies. It recovers, and soon gets the address back."""
+    for _ in range(6):
+        suffer(site, "the holder has no address", DEATH, faults.no_address(site, site.holder), 2)
+        suffer(site, "its successor stops", ORDERLY, faults.stopped(site, site.holder), 1)
+
+
 @scene()
 def all_stopped(site):
     """All daemons stop by SIGTERM. The holder's stops last, and starts last."""

@@ -346,6 +346,29 @@ static void a_successor_opens_no_udp_flow_before_the_last_copies(void **state)
 	assert_int_equal(bed_request(bed, client(3), 0).action, LB_DIRECT_TO_SERVER);
 }
 
+/* The former holder has heard the server, but could not reach the client. */
+static void a_successors_udp_flow_replaces_one_that_has_got_as_far(void **state)
+{
+	struct outcome stale, served;
+
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	stale = bed_request(bed, client(0), 0);
+	bed_reply(bed, &stale, 0);
+	bed = all.at[B].bed;
+	bed_request(bed, client(1), 0); /* so that B's turn is another server's */
+	take_over();
+	served = bed_request(bed, client(0), 0);
+	bed_reply(bed, &served, 0);
+	assert_false(tuple_equals(stale.tuple, served.tuple));
+	for (int second = 0; second < 3; second++) {
+		peers_pass(&all, 1000);
+		bed_request(bed, client(0), 0);
+	}
+	settle_and_use(A);
+	assert_true(tuple_equals(bed_request(bed, client(0), 0).tuple, served.tuple));
+}
+
 static void a_successor_opens_the_udp_flows_that_a_hash_decides(void **state)
 {
 	(void)state;
@@ -581,6 +604,7 @@ int main(void)
 	    PAIR(a_standby_translates_the_reply_of_a_nat_server),
 	    PAIR(a_successor_opens_the_udp_flows_of_servers_that_never_reply),
 	    PAIR(a_successor_opens_no_udp_flow_before_the_last_copies),
+	    PAIR(a_successors_udp_flow_replaces_one_that_has_got_as_far),
 	    PAIR(a_successor_opens_the_udp_flows_that_a_hash_decides),
 	    PAIR(only_a_handover_copies_the_queries_that_await_their_reply),
 	    PAIR(a_full_table_keeps_its_own_connections),
