@@ -66,7 +66,7 @@ class CommandLine(unittest.TestCase):
 
     def test_trace_tells_what_happens(self):
         """The trace's task is the one that answers a client with that very address and port."""
-        for port in range(30000, 30012):
+        for port in range(1000, 1012):  # below the ports that earlier tests have left in TIME-WAIT
             said = self.host.fairlead("trace", "--src", f"10.99.0.101:{port}", "--dst", "host1:8000")
             answer = self.lab.client.curl("http://10.99.0.1:8000/whoami", "--local-port", str(port))
             web = self.web[0] if answer.startswith("web1") else self.web[1]
