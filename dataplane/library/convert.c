@@ -182,6 +182,7 @@ static struct director_server server_of(const struct host *host, const struct st
 	    .forward = forward,
 	    .state = server_state(service, b),
 	    .backup = b->backup,
+	    .rank = b->rank,
 	};
 }
 

@@ -158,15 +158,22 @@ static uint8_t state_of(const struct director_server *s)
 	return s->state == LB_SERVER_ACTIVE && !s->weight ? LB_SERVER_DRAIN : s->state;
 }
 
+/* Only the lowest tier that has an active server takes new flows. */
+static uint32_t tier_of(const struct director_server *s)
+{
+	return s->backup ? 1U + s->rank : 0;
+}
+
 /* States and shares of the ring. Names leave forward out, so that nodes that reach a server differently agree. */
 static int plan_servers(struct plan *plan, const struct director_service *service)
 {
-	bool has_primary = false;
+	uint32_t serving_tier = UINT32_MAX;
 
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct director_server *s = plan->server[i] = &service->servers[plan->count - 1 - i];
 
-		has_primary |= !s->backup && state_of(s) == LB_SERVER_ACTIVE;
+		if (state_of(s) == LB_SERVER_ACTIVE && tier_of(s) < serving_tier)
+			serving_tier = tier_of(s);
 		if (s->is_director && s->forward == LB_FORWARD_LOCAL) { /* for lb_pool_own */
 			plan->server[i] = plan->server[0];
 			plan->server[0] = s;
@@ -178,7 +185,7 @@ static int plan_servers(struct plan *plan, const struct director_service *servic
 		const uint64_t identity[] = {(uint64_t)s->port_be << 32 | s->addr_be, addr6.half[0], addr6.half[1]};
 
 		plan->state[i] = state_of(s);
-		if (s->backup && has_primary && plan->state[i] == LB_SERVER_ACTIVE)
+		if (tier_of(s) > serving_tier && plan->state[i] == LB_SERVER_ACTIVE)
 			plan->state[i] = LB_SERVER_STANDBY;
 		plan->shares[i].name = ring_name(identity, s->addr_be ? sizeof(*identity) : sizeof(identity));
 		plan->shares[i].weight = plan->state[i] == LB_SERVER_ACTIVE ? s->weight : 0;

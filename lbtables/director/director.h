@@ -30,7 +30,7 @@ struct director_server {
 	uint8_t state;            /* LB_SERVER_ACTIVE, _DRAIN, _FAILED or _DOWN */
 	bool backup;              /* takes new flows only while no other server does */
 	bool is_director;         /* as in struct lb_server */
-	uint8_t zeros[2];
+	uint16_t rank;            /* of a backup: it takes new flows only while none of a lower rank does */
 };
 _Static_assert(sizeof(struct director_server) == 36, "no padding, because digests read all bytes");
 
