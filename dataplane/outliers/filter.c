@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
+#include "dataplane/outliers/source.h"
+
 static struct ip_address address_of(const struct director_server *s)
 {
 	return s->addr_be ? ip_address_of4((struct in_addr){s->addr_be}) : ip_address_of6(s->address6);
@@ -14,7 +16,8 @@ static bool server_serves(const struct director_server *s)
 	return s->state == LB_SERVER_ACTIVE && s->weight;
 }
 
-static void add_backends(struct outliers *outliers, const struct dp_service *s, struct outlier_target service)
+static void add_backends(struct outliers *outliers, const struct dp_mesh *mesh, const struct dp_service *s,
+			 struct outlier_target service)
 {
 	for (uint32_t i = 0; i < s->server_count; i++)
 		service.serving += server_serves(&s->servers[i]);
@@ -27,9 +30,8 @@ static void add_backends(struct outliers *outliers, const struct dp_service *s, 
 		target.address = address_of(&s->servers[i]);
 		target.port = ntohs(s->servers[i].port_be);
 		target.serves = server_serves(&s->servers[i]);
-		if (s->servers[i].forward == LB_FORWARD_FULLNAT && (s->servers[i].addr_be ? s->source_count : s->source6_count))
-			target.source =
-			    s->servers[i].addr_be ? ip_address_of4((struct in_addr){*s->sources_be}) : ip_address_of6(*s->sources6);
+		if (s->balancing.eject_after) /* else it is never probed */
+			target.source = outlier_source_choose(mesh, s, target.address, s->servers[i].forward);
 		if (target.port) {
 			target.ports = &target.port;
 			target.port_count = 1;
@@ -63,7 +65,7 @@ int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh)
 			if (s->ports[p].protocol == IPPROTO_TCP)
 				ports[service.port_count++] = s->ports[p].target;
 		if (service.port_count)
-			add_backends(outliers, s, service);
+			add_backends(outliers, mesh, s, service);
 	}
 	free(ports);
 	return outliers_commit(outliers);

@@ -9,6 +9,7 @@
  */
 #include "dataplane/dataplane.h"
 #include "dataplane/outliers/report.h"
+#include "dataplane/outliers/source.h"
 
 struct outliers;
 
@@ -42,8 +43,8 @@ struct outlier_target {
 	struct ip_address address;
 	uint16_t port; /* a server's own; 0: none */
 	bool is_server;
-	struct ip_address source; /* of its probes: one of fullnat's "sources"; none: the route's */
-	const uint16_t *ports;    /* the TCP ports to probe; none: it is judged from inside */
+	struct outlier_source source; /* of its probes */
+	const uint16_t *ports;        /* the TCP ports to probe; none: it is judged from inside */
 	size_t port_count;
 	struct balancing options;
 	bool is_counted_inside; /* it is on an overlay network */

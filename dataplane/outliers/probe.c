@@ -46,8 +46,11 @@ static int dial(struct outlier_probe *probe, uint16_t port, int events)
 	/* A reset takes the place of the handshake's ACK, so the backend's program sees no connection. */
 	setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
 	setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
-	if (source_bind(fd, probe->source, true) || (connect(fd, (const struct sockaddr *)&to, length) && errno != EINPROGRESS)) {
-		err = take_error(probe, errno);
+	err = source_bind(fd, probe->source.address, probe->source.is_for_fullnat);
+	if (!err && connect(fd, (const struct sockaddr *)&to, length))
+		err = -errno;
+	if (err && err != -EINPROGRESS) {
+		err = take_error(probe, -err);
 	} else if (epoll_ctl(events, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLOUT})) {
 		err = -errno;
 	} else {

@@ -4,13 +4,14 @@
 /* Finds out whether a backend accepts a TCP connection at any of its ports. No call blocks. */
 #include <poll.h>
 
-#include "lbtables/ip_address.h"
+#include "dataplane/outliers/source.h"
 #include "lbtables/rules/outlier.h"
 
 enum { OUTLIER_PROBE_SOCKETS = 8 }; /* at a time */
 
 struct outlier_probe {
-	struct ip_address address, source;
+	struct ip_address address;
+	struct outlier_source source;
 	bool needs_program; /* it half-closes the connection, and waits for data or a close */
 	int64_t timeout_ms, ends_ms;
 	size_t next; /* of the ports */

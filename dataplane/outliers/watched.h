@@ -25,7 +25,7 @@ struct watched {
 	bool has_totals;
 	struct outlier_counts totals;
 	struct lb_task_counters traffic;
-	struct ip_address source; /* as in struct outlier_target */
+	struct outlier_source source;
 };
 
 /* Finds the backends in the tables, unless all are still where they were. Between searches, pass search = false to
