@@ -55,15 +55,23 @@ static int check_without_tcp(const Fl__ServiceSpec *spec, struct balancing optio
 	return balancing_check_without_tcp(&options, problem);
 }
 
+static const char *first_label_for_servers(const Fl__ServiceSpec *spec)
+{
+	for (size_t i = 0; i < spec->n_labels; i++)
+		if (servers_is_label(spec->labels[i]->key))
+			return spec->labels[i]->key;
+	return "";
+}
+
 static int check_pool(const Fl__ServiceSpec *spec, const struct balancing *options, struct error *problem)
 {
 	if (!spec->mode->replicated || spec->mode->replicated->replicas)
 		return error_set(
 		    problem, -EINVAL,
-		    "a service with servers has no tasks of its own; give it 0 replicas, or remove all labels for servers, such as "
-		    "check and forward. For tasks beside the servers, create a "
-		    "service with the label " BALANCING_LABEL_PREFIX "canary-of=%s",
-		    spec->name);
+		    "label %.64s is for servers, and a service with servers has no tasks of its own; give it 0 replicas, "
+		    "or remove all such labels. For tasks beside the servers, create a service with the label " BALANCING_LABEL_PREFIX
+		    "canary-of=%s",
+		    first_label_for_servers(spec), spec->name);
 	if (*options->canary_of || !spec->endpoint_spec->n_ports)
 		return error_set(
 		    problem, -EINVAL,
