@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
-"""docs/mesh-file.md, docs/features.md and the mesh file's JSON Schema against the daemon and the library."""
+"""docs/mesh-file.md and the mesh file's JSON Schema against the daemon and the library."""
 import copy
-import ctypes
 import json
 import re
 import subprocess
@@ -10,6 +9,7 @@ import unittest
 
 from swarm_support import Lab
 from lab import manual
+from lab.manual import table
 from lab.tools import BUILD, ROOT
 
 SCHEMA = json.loads((ROOT / "agent/static/mesh.schema.json").read_text())
@@ -55,13 +55,6 @@ def fits_schema(files):
     return json.loads(subprocess.check_output(["/usr/bin/python3", "-c", VALIDATE], input=json.dumps([SCHEMA, files]), text=True))
 
 
-def table(page, heading):
-    """The rows below a heading, by the columns' names."""
-    text = (ROOT / "docs" / page).read_text().split(f"# {heading}\n")[1]
-    head, _, *rows = (line.strip("|").split("|") for line in re.search(r"(?m)(^\|.*\n)+", text)[0].splitlines())
-    return [{name.strip(): cell.strip() for name, cell in zip(head, row, strict=True)} for row in rows]
-
-
 def quoted(text):
     return re.findall(r"`([^`]+)`", text)
 
@@ -76,23 +69,6 @@ def changed(path, value):
     mesh = copy.deepcopy(FULL)
     dict(places(mesh))[path[:-1]][path[-1]] = value
     return mesh
-
-
-class Options(ctypes.Structure):
-    _fields_ = [("size", ctypes.c_size_t), ("mode", ctypes.c_uint32), ("unused", ctypes.c_uint64 * 9), ("addresses", ctypes.c_char_p),
-                ("address_count", ctypes.c_size_t), ("min_flows", ctypes.c_uint64), ("mac", ctypes.c_char * 6), ("mtu", ctypes.c_uint16)]
-
-
-def works_in_process(mesh):
-    library, handle, text = ctypes.CDLL(str(BUILD / "agent/library/libfairlead-agent.so")), ctypes.c_void_p(), json.dumps(mesh).encode()
-    library.fairlead_last_error.restype = ctypes.c_char_p
-    address = ctypes.create_string_buffer(20)
-    assert library.fairlead_address_parse(b"10.99.0.1", address) == 0
-    options = Options(ctypes.sizeof(Options), mode=3, addresses=address.raw, address_count=1, mac=b"\2" * 6, mtu=1500)
-    assert library.fairlead_open(ctypes.byref(options), ctypes.byref(handle)) == 0, library.fairlead_last_error()
-    result = library.fairlead_agent_stage_file(handle, text, ctypes.c_size_t(len(text)), None) or library.fairlead_commit(handle)
-    library.fairlead_close(handle)
-    return result == 0
 
 
 class ReferenceTest(unittest.TestCase):
@@ -143,29 +119,6 @@ class ReferenceTest(unittest.TestCase):
         changes = [(path, other) for path, other in changes if not (other is True and isinstance(dict(places(FULL))[path], bool))]
         files = [changed(*change) for change in changes]
         self.assertEqual([change for change, mesh, fits in zip(changes, files, fits_schema(files)) if fits == bool(self.refusal(mesh))], [])
-
-    def works_for_tasks(self, keys):
-        labels = {quoted(row["key"])[0]: quoted(row["label"]) for row in table("mesh-file.md", "A service")}
-        texts = {f"fairlead.{labels[key][0]}": ",".join(value) if isinstance(value, list) else json.dumps(value).strip('"')
-                 for key, value in keys.items()}
-        status = self.manager.engine.ask("POST", "/services/create", {
-            "Name": "tasks", "Labels": texts, "Mode": {"Replicated": {"Replicas": 1}},
-            "TaskTemplate": {"ContainerSpec": {"Image": "nginx"}, "Placement": {"Constraints": ["node.role==worker"]}},
-            "EndpointSpec": {"Ports": [{"PublishedPort": 90, "TargetPort": 90, "Protocol": name} for name in ("tcp", "udp")]}})[0]
-        self.manager.engine.ask("DELETE", "/services/tasks")
-        return status == 201
-
-    def test_what_works_where(self):
-        for row in table("features.md", "What works where"):
-            keys = {"addresses": [FRONT], **json.loads(f"{{{quoted(row['example'])[0]}}}")}
-            service = {"name": "a", "ports": [{"published": 90}, {"published": 90, "protocol": "udp"}], **keys}
-            servers, namespaces = ({**NODES, "services": [{**service, "backends": [backend]}]} for backend in (SERVER, NAMESPACE))
-            mesh = namespaces if row["servers"] == "no" else servers
-            found = {"servers": not self.refusal(servers), "namespaces": not self.refusal(namespaces), "tasks": self.works_for_tasks(keys),
-                     "XDP": not self.refusal(mesh, "--uplink-mode", "xdp"), "tc": not self.refusal(mesh, "--uplink-mode", "tc"),
-                     "DPDK": not self.refusal(mesh, "--dataplane", "dpdk"), "in process": works_in_process(mesh)}
-            with self.subTest(row["example"]):
-                self.assertEqual({column: row[column] != "no" for column in found}, found)
 
 
 if __name__ == "__main__":

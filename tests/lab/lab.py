@@ -262,6 +262,15 @@ class Lab:
                 host.reload(mesh)
 
     # -- the end ---------------------------------------------------------------------------------
+    def keep_logs(self, parent, name):
+        """Copies all logs into a new folder below parent, and returns that."""
+        parent.mkdir(exist_ok=True)
+        folder = pathlib.Path(tempfile.mkdtemp(prefix=f"{name}-", dir=parent))
+        for path in (*self.dir.glob("*.log"), *self.dir.glob("*/*.log")):
+            if path.stat().st_size:
+                shutil.copy(path, folder / "-".join(path.relative_to(self.dir).parts))
+        return folder
+
     def close(self):
         """Removes everything; a second signal meanwhile does not stop it."""
         if self._closed or os.getpid() != self._owner:

@@ -100,3 +100,10 @@ def unclaimed(found):
 
 if __name__ == "__main__":
     print(script(sys.argv[1]), end="")
+
+
+def table(page, heading):
+    """The rows below a heading, by the columns' names."""
+    text = (ROOT / "docs" / page).read_text().split(f"# {heading}\n")[1]
+    head, _, *rows = (line.strip("|").split("|") for line in re.search(r"(?m)(^\|.*\n)+", text)[0].splitlines())
+    return [{name.strip(): cell.strip() for name, cell in zip(head, row, strict=True)} for row in rows]

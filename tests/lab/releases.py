@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Earlier releases, out of git's history: their files, and their programs for the tests that upgrade a node."""
+import argparse
 import fcntl
 import json
 import os
@@ -52,6 +53,15 @@ def build(commit, share=1):
             wanted = objects[:int(share * len(objects))]
         _run("ninja", "-C", folder, *wanted)
     return folder
+
+
+def argument(text):
+    """For argparse: the build folder that is given by its path, or by a release's commit."""
+    if text in ALL:
+        return build(text)
+    if not os.path.isdir(text):
+        raise argparse.ArgumentTypeError(f"{text} is neither a folder nor one of {', '.join(ALL)}")
+    return pathlib.Path(text).resolve()
 
 
 def _run(*words, input=None):

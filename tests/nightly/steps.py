@@ -59,6 +59,7 @@ STEPS = [
     *(Step(f"site/{layout}/{hook}/{family}", f"tests/site/run --layout {layout} --hook {hook} --family {family}", times=2)
       for layout in SITES for hook in ("tc", "xdp") for family in ("4", "6", "6-only", "6-to-4")),
     *(Step(f"site/{layout}/upgrade", f"tests/site/run upgrade --layout {layout} --build {releases.LATEST}") for layout in SITES),
+    Step("pairs", "tests/pairs/run", times=2),
     Step("published", f"tests/nightly/published --before {releases.UNSEARCHING}"),
     *e2e("late", "LAB_LATE=1"),
 

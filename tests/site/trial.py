@@ -1,10 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """One run: builds a site, plays a history under traffic, and has it judged."""
 import contextlib
-import pathlib
-import shutil
 import subprocess
-import tempfile
 import time
 
 from lab import CommandError, Lab
@@ -38,7 +35,7 @@ def run(name, plan, play, takeover_s):
         if not problems and not judge.excesses():
             return None
         (lab.dir / "report.log").write_text(f"{name} {plan}\n{text}\n")
-        print(f"the logs are in {_keep_logs(lab, name)}")
+        print(f"the logs are in {lab.keep_logs(LOGS, name)}")
         return (lab.dir / "timeline.log").read_text() + text
 
 
@@ -68,12 +65,3 @@ def _observed(site):
         site.history.connections = traffic.finish()
         moves = [move for neighbour in neighbours for move in neighbour.moves()]
         site.history.moves = sorted(moves, key=lambda move: move.at)
-
-
-def _keep_logs(lab, name):
-    LOGS.mkdir(exist_ok=True)
-    folder = pathlib.Path(tempfile.mkdtemp(prefix=f"{name}-", dir=LOGS))
-    for path in (*lab.dir.glob("*.log"), *lab.dir.glob("*/*.log")):
-        if path.stat().st_size:
-            shutil.copy(path, folder / "-".join(path.relative_to(lab.dir).parts))
-    return folder

@@ -1,0 +1,321 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+The probes. Each takes a Service, and returns whether packets show its key's effect. An exception is neither answer.
+By chance alone, a probe errs less than once in a million attempts.
+"""
+import asyncio
+import pathlib
+
+from lab.machine import twin
+
+from . import network
+from .traffic import ACK, SYN, entered, tapped
+
+STREAK = 26  # so many clients in a row do not meet the same one of two backends by chance
+SAMPLE = 100
+LIMIT = 3
+GUE_PORT = 6081
+TICK_S = 1.1  # of the flow table's clock
+
+
+# -- who is answered -----------------------------------------------------------------------------
+async def answers(service, **way):
+    return await service.eventually(lambda: service.try_open(**way))
+
+
+async def answers_in_ipv6(service):
+    return await answers(service, client=service.new_client("ipv6"), front=twin(service.front4))
+
+
+async def answers_by_udp(service):
+    return await answers(service, udp=True)
+
+
+async def range_answers(service):
+    return await answers(service, port=service.ports.range_first) and await answers(service, port=service.ports.range_last)
+
+
+async def other_address_is_silent(service):
+    return not await service.count_connected([service.dial(front=service.at(network.VIPS[1]))])
+
+
+async def outsider_is_ignored(service):
+    return not await service.count_connected([service.dial(client=service.at(service.site.lab.client.ip))])
+
+
+async def burst_is_cut(service):
+    client = service.new_client()
+    burst = [service.dial(client=client) for _ in range(40)]
+    return 0 < await service.count_connected(burst, after_s=0.5) < len(burst) / 2
+
+
+# -- which backend answers -----------------------------------------------------------------------
+async def _streak(service, label):
+    for _ in range(STREAK):
+        flow = await service.try_open()
+        if not flow:
+            return False
+        flow.socket.close()
+        if flow.answer.backend != label:
+            return False
+    return True
+
+
+async def only_a_serves(service):
+    return await service.eventually(lambda: _streak(service, "a"))
+
+
+async def only_one_serves(service):
+    async def attempt():
+        first = await service.ask()
+        return await _streak(service, first.backend)
+    return await service.eventually(attempt)
+
+
+async def b_serves(service):
+    async def attempt():
+        return "b" in [(await service.ask()).backend for _ in range(4)]
+    return await service.eventually(attempt)
+
+
+async def b_stands_in(service):
+    if not await only_a_serves(service):
+        return False
+    await service.change("a", state="down")
+    return await service.eventually(lambda: _streak(service, "b"))
+
+
+async def a_gets_little(service):
+    async def attempt():
+        count = 0
+        for _ in range(SAMPLE):
+            count += (await service.ask()).backend == "a"
+            if count > SAMPLE / 5:
+                return False
+        return True
+    return await service.eventually(attempt)
+
+
+async def new_backend_gets_little(service):
+    await service.add_a()
+    return await a_gets_little(service)
+
+
+async def backends_keep_level(service):
+    async def attempt():
+        lead = 0
+        with service.flows:
+            for _ in range(SAMPLE + STREAK):
+                flow = await service.open()
+                lead += 1 if flow.answer.backend == "a" else -1
+                if abs(lead) > 2:
+                    return False
+        return True
+    return await service.eventually(attempt)
+
+
+async def clients_stay(service):
+    """A hash of their addresses would move half of them to the new backend."""
+    clients = [service.new_client() for _ in range(STREAK)]
+    for client in clients:
+        await service.ask(client=client)
+    await service.add_a()
+    await service.failover()
+    if service.has("slow_start"):
+        await asyncio.sleep(2 * TICK_S)
+    return {(await service.ask(client=client)).backend for client in clients} == {"b"}
+
+
+async def one_flow_reaches_both(service):
+    async def attempt():
+        flow = await service.open(udp=True)
+        return {(await flow.ask()).backend for _ in range(STREAK)} == {"a", "b"}
+    return await service.eventually(attempt)
+
+
+async def closed_backend_is_avoided(service):
+    service.backends["b"].stop_listening()
+    return await only_a_serves(service)
+
+
+async def sick_server_is_avoided(service):
+    service.backends["b"].is_sick = True
+    return await only_a_serves(service)
+
+
+# -- open connections ----------------------------------------------------------------------------
+async def connection_outlives_reload(service):
+    """Each reload moves the service to another place in the file."""
+    flow = await service.open()
+    first = flow.answer
+    await service.site.reload()
+    return await flow.ask() == first
+
+
+async def _fill_b(service):
+    """Opens connections until one is refused, or b has too many. Returns how many b has got."""
+    count = 0
+    for _ in range(2 * STREAK):
+        try:
+            flow = await service.open()
+        except ConnectionRefusedError:
+            break
+        count += flow.answer.backend == "b"
+        if count > LIMIT:
+            break
+    return count
+
+
+async def b_is_limited(service):
+    if not service.survives:
+        await service.failover()
+    count = await _fill_b(service)
+    await service.failover()
+    count += await _fill_b(service)
+    return 0 < count <= LIMIT
+
+
+async def idle_connections_stop_counting(service):
+    """The server's limit shows when the node forgets a connection, with any way of forwarding and without a packet of it."""
+    idle = []
+
+    async def attempt():
+        while len(idle) <= LIMIT and (flow := await service.try_open()):
+            idle.append(flow)
+        return len(idle) > LIMIT
+    await service.failover()
+    return await service.eventually(attempt)
+
+
+async def sick_servers_connection_is_reset(service):
+    if not service.survives:
+        await service.failover()
+    flow = await service.open_to("b")
+    await service.failover()
+    await flow.ask()
+    service.backends["b"].is_sick = True
+
+    async def attempt():
+        try:
+            await flow.ask()
+        except ConnectionResetError:
+            return True
+        return False
+    return await service.eventually(attempt)
+
+
+# -- what the backend sees -----------------------------------------------------------------------
+async def source_is_listed(service):
+    answer = await service.ask()
+    return answer.source in service.sources
+
+
+async def neighbour_is_seen(service):
+    neighbour = service.site.network.neighbour
+    answer = await service.ask(machine=neighbour, client=service.at(neighbour.ip))
+    return answer.source == service.at(neighbour.ip)
+
+
+async def header_names_the_client(service):
+    flow = await service.open()
+    return flow.answer.proxied == flow.client
+
+
+async def a_is_reached_at_the_target(service):
+    flow = await service.open_to("a")
+    return flow.answer.port == service.ports.target
+
+
+async def b_is_reached_at_its_port(service):
+    flow = await service.open_to("b")
+    return flow.answer.port == service.ports.of_server
+
+
+async def _syn_at_b(service):
+    with tapped(service.backends["b"].network, service.ports) as syns:
+        flow = await service.open_to("b")
+    return flow, [syn for syn in syns if syn.source_port == flow.answer.source_port][-1]
+
+
+async def b_is_reached_that_way(service):
+    flow, syn = await _syn_at_b(service)
+    if flow.answer.source != flow.client:
+        return service.forward == "fullnat"
+    if syn.destination != service.front:
+        return service.forward == "nat"
+    return service.forward == (syn.tunnel or "dr")
+
+
+async def tunnel_has_the_port(service):
+    _, syn = await _syn_at_b(service)
+    return syn.tunnel_port == GUE_PORT
+
+
+# -- fullnat's source ports ----------------------------------------------------------------------
+async def _gets_port_of(service, earlier, udp=False):
+    """A new client aims at an earlier flow's source port: the node's first choice is the client's port plus an offset."""
+    middle = 33000
+    while True:
+        client = service.new_client()
+        trial = await service.ask(client=client, client_port=middle, udp=udp)
+        aimed = middle + earlier.source_port - trial.source_port
+        if aimed != middle and 0 < aimed < 1 << 16:
+            answer = await service.ask(client=client, client_port=aimed, udp=udp)
+            return answer.source_port == earlier.source_port
+
+
+async def closed_ports_rest(service):
+    """Without the key, every other SYN has a number that the server's TIME-WAIT accepts."""
+    closed = [await service.ask() for _ in range(STREAK)]
+    await asyncio.sleep(2 * TICK_S)
+    for earlier in closed:
+        if await _gets_port_of(service, earlier):
+            return False
+    return True
+
+
+async def answered_port_is_reused(service):
+    earlier = await service.ask(udp=True)
+    return await service.eventually(lambda: _gets_port_of(service, earlier, udp=True))
+
+
+# -- which node acts -----------------------------------------------------------------------------
+async def replies_skip_the_entry(service):
+    """The two backends are on different nodes."""
+    with tapped(service.site.lab.router.network, service.ports, SYN | ACK) as replies:
+        await service.open_to("a")
+        await service.open_to("b")
+    return len({reply.sender for reply in replies}) > 1
+
+
+async def node_answers_syns(service):
+    """With tcp_syncookies=2 the backend's kernel acts as if its SYN queue were full."""
+    backend = service.backends["b"]
+    with entered(backend.network):
+        for name in ("tcp_syncookies", "tcp_timestamps"):
+            pathlib.Path("/proc/sys/net/ipv4", name).write_text("2")
+
+    async def attempt():
+        with tapped(backend.network, service.ports) as syns:
+            opened = [await service.ask() for _ in range(10)]
+        return len(syns) < len(opened)
+    return await service.eventually(attempt)
+
+
+async def chosen_nodes_direct(service):
+    """An announced service moves to the only chosen node. Any other is no longer forwarded by the one that is left out."""
+    standby = service.site.standbys[0]
+    client = network.client_address(service.family, standby.number)
+
+    async def standby_forwards():
+        with tapped(service.backends["b"].network, service.ports) as syns:
+            if service.is_announced:
+                await service.try_open()
+            else:
+                await service.count_connected([service.dial(client=client)], after_s=0.5)
+        return any(syn.is_clients and syn.sender == network.mac_of(standby) for syn in syns)
+
+    async def attempt():
+        return await standby_forwards() == service.is_announced
+    await service.change("service", constraints=[f"node.hostname{'==' if service.is_announced else '!='}{standby.name}"])
+    return await service.eventually(attempt) and await answers(service)
