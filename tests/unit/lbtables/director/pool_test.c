@@ -241,6 +241,29 @@ static void limits_and_backups_with_every_scheduler(void **state)
 	}
 }
 
+static void backups_serve_by_rank_with_every_scheduler(void **state)
+{
+	static const uint32_t order[] = {2, 4, 1, 3};
+
+	(void)state;
+	for (uint8_t scheduler = 0; scheduler <= (uint8_t)BALANCING_FO; scheduler++) {
+		serve(scheduler, LB_FORWARD_FULLNAT, "5193");
+		servers[4].backup = servers[1].backup = servers[3].backup = true;
+		servers[1].rank = 1;
+		servers[3].rank = UINT16_MAX;
+		for (uint32_t step = 0; step < 4; step++) {
+			apply();
+			for (uint32_t i = 0; i < 20; i++)
+				assert_int_equal(server_of(client(20 * step + i), TCP_SYN), order[step]);
+			servers[order[step]].state = step % 2 ? LB_SERVER_DRAIN : LB_SERVER_FAILED;
+		}
+		servers[1].state = servers[3].state = LB_SERVER_ACTIVE;
+		apply();
+		assert_int_equal(server_of(client(80), TCP_SYN), 1);
+		assert_int_equal(server_of(client(79), TCP_ACK), 3);
+	}
+}
+
 static void a_server_without_a_route_gets_nothing(void **state)
 {
 	(void)state;
@@ -301,6 +324,7 @@ int main(void)
 	    CASE(sh_hashes_the_address_alone),
 	    CASE(a_failure_moves_few_other_clients),
 	    CASE(limits_and_backups_with_every_scheduler),
+	    CASE(backups_serve_by_rank_with_every_scheduler),
 	    CASE(a_server_without_a_route_gets_nothing),
 	    CASE(all_of_the_largest_pool_are_reached),
 	    CASE(affinity),
