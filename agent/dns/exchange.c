@@ -17,7 +17,8 @@ enum {
 };
 
 struct exchange {
-	uv_poll_t poll;
+	struct poller *poller;
+	struct poller_watch watch;
 	int fd;
 	uint16_t id;
 	const struct dns_question *question;
@@ -26,10 +27,22 @@ struct exchange {
 	size_t received;
 };
 
+static void close_socket(struct exchange *exchange)
+{
+	if (exchange->fd < 0)
+		return;
+	/* Closing alone would leave it in the set while a child process has a copy. */
+	(void)poller_watch(exchange->poller, EPOLL_CTL_DEL, exchange->fd, 0, NULL);
+	close(steal_fd(&exchange->fd));
+}
+
 static void finish(struct exchange *exchange, const uint8_t *answer, size_t size)
 {
-	uv_poll_stop(&exchange->poll);
+	uint8_t *stream = steal_ptr(&exchange->stream); /* the answer outlives the exchange */
+
+	close_socket(exchange);
 	exchange->options.done(exchange->options.context, answer, size);
+	free(stream);
 }
 
 static int send_query(const struct exchange *exchange)
@@ -44,22 +57,17 @@ static int send_query(const struct exchange *exchange)
 	return send(exchange->fd, bytes + skipped, LENGTH + size - skipped, MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
 
-static void datagram_ready(uv_poll_t *poll, int status, int events)
+static void datagram_ready(void *context)
 {
-	struct exchange *exchange = poll->data;
+	struct exchange *exchange = context;
 	uint8_t bytes[DATAGRAM_MAX];
 
-	(void)events;
-	if (status < 0) { /* ICMP: unreachable */
-		finish(exchange, NULL, 0);
-		return;
-	}
 	for (int i = 0; i < DATAGRAMS_AT_ONCE; i++) {
 		const ssize_t whole = recv(exchange->fd, bytes, sizeof(bytes), MSG_TRUNC);
 		const size_t size = whole > DATAGRAM_MAX ? DATAGRAM_MAX : (size_t)whole;
 
 		if (whole < 0) {
-			if (errno != EAGAIN)
+			if (errno != EAGAIN) /* ICMP: unreachable */
 				finish(exchange, NULL, 0);
 			return;
 		}
@@ -72,21 +80,13 @@ static void datagram_ready(uv_poll_t *poll, int status, int events)
 	}
 }
 
-static void stream_ready(uv_poll_t *poll, int status, int events)
+static void stream_ready(void *context)
 {
-	struct exchange *exchange = poll->data;
+	struct exchange *exchange = context;
 	uint8_t *bytes = exchange->stream;
 	ssize_t got;
 	size_t size;
 
-	if (status < 0 || (events & UV_WRITABLE && send_query(exchange))) {
-		finish(exchange, NULL, 0);
-		return;
-	}
-	if (events & UV_WRITABLE) {
-		uv_poll_start(poll, UV_READABLE, stream_ready);
-		return;
-	}
 	got = recv(exchange->fd, bytes + exchange->received, LENGTH + UINT16_MAX - exchange->received, 0);
 	if (got <= 0) {
 		if (!got || errno != EAGAIN)
@@ -102,6 +102,18 @@ static void stream_ready(uv_poll_t *poll, int status, int events)
 	if (dns_answer_matches(bytes + LENGTH, size, exchange->question, exchange->id))
 		finish(exchange, bytes + LENGTH, size);
 	else
+		finish(exchange, NULL, 0);
+}
+
+static void stream_connected(void *context)
+{
+	struct exchange *exchange = context;
+	int err = send_query(exchange);
+
+	exchange->watch.ready = stream_ready;
+	if (!err)
+		err = poller_watch(exchange->poller, EPOLL_CTL_MOD, exchange->fd, EPOLLIN, &exchange->watch);
+	if (err)
 		finish(exchange, NULL, 0);
 }
 
@@ -132,7 +144,6 @@ static int connect_socket(int fd, struct server_address server)
 	return connect(fd, &server.any, size) < 0 && errno != EINPROGRESS ? -errno : 0;
 }
 
-/* Everything but the handle, which only the loop can release. */
 static int begin(struct exchange *exchange)
 {
 	int err;
@@ -152,7 +163,7 @@ static void release(struct exchange *exchange)
 	free(exchange);
 }
 
-int exchange_open(uv_loop_t *loop, const struct dns_question *question, const struct exchange_options *options,
+int exchange_open(struct poller *poller, const struct dns_question *question, const struct exchange_options *options,
 		  struct exchange **out)
 {
 	AUTO_FD int fd = open_socket(options);
@@ -161,32 +172,24 @@ int exchange_open(uv_loop_t *loop, const struct dns_question *question, const st
 
 	if (!exchange)
 		return fd < 0 ? fd : -ENOMEM;
-	*exchange = (struct exchange){.fd = fd, .question = question, .options = *options};
+	*exchange = (struct exchange){.poller = poller, .fd = fd, .question = question, .options = *options};
+	exchange->watch = (struct poller_watch){options->tcp ? stream_connected : datagram_ready, exchange};
 	err = begin(exchange);
-	err = err ? err : uv_poll_init_socket(loop, &exchange->poll, fd);
+	if (!err)
+		err = poller_watch(poller, EPOLL_CTL_ADD, fd, options->tcp ? EPOLLOUT : EPOLLIN, &exchange->watch);
 	if (err) {
 		release(exchange);
 		return err;
 	}
 	exchange->fd = steal_fd(&fd);
-	exchange->poll.data = exchange;
-	if (options->tcp)
-		uv_poll_start(&exchange->poll, UV_WRITABLE, stream_ready);
-	else
-		uv_poll_start(&exchange->poll, UV_READABLE, datagram_ready);
 	*out = exchange;
 	return 0;
-}
-
-static void closed(uv_handle_t *handle)
-{
-	release(handle->data);
 }
 
 void exchange_close(struct exchange *exchange)
 {
 	if (!exchange)
 		return;
-	uv_close((uv_handle_t *)&exchange->poll, closed);
-	close(exchange->fd);
+	close_socket(exchange);
+	release(exchange);
 }

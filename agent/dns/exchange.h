@@ -8,10 +8,9 @@
  * ones (dataplane/machine/reserve.h). The socket is connected, so only the server's address and
  * port reach it. A datagram with another ID or question is ignored. An exchange has no timeout.
  */
-#include <uv.h>
-
 #include "agent/dns/entries.h"
 #include "agent/dns/message.h"
+#include "agent/dns/poller.h"
 
 struct exchange;
 
@@ -26,7 +25,7 @@ struct exchange_options {
 };
 
 /* The question must outlive the exchange. 0 or a negative errno. */
-int exchange_open(uv_loop_t *loop, const struct dns_question *question, const struct exchange_options *options,
+int exchange_open(struct poller *poller, const struct dns_question *question, const struct exchange_options *options,
 		  struct exchange **out);
 /* Also after done. NULL is fine. */
 void exchange_close(struct exchange *exchange);

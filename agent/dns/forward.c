@@ -33,12 +33,9 @@ struct waiter {
 static struct upstream *open_upstream(struct dns *dns, const struct upstream_list *list,
 				      unsigned int inside, int task_socket)
 {
-	return upstream_open(&(struct upstream){.loop = &dns->loop,
-						.log = dns->log,
-						.id = ++dns->upstreams,
-						.list = *list,
-						.inside = inside},
-			     task_socket);
+	return upstream_open(
+	    &(struct upstream){.poller = &dns->poller, .log = dns->log, .id = ++dns->upstreams, .list = *list, .inside = inside},
+	    task_socket);
 }
 
 /* The node's file changes with its networks, while tasks run. From the node's namespace servers on
@@ -199,8 +196,7 @@ static struct pending *join(struct dns *dns, struct upstream *upstream,
 	pending = malloc(sizeof(*pending));
 	if (!pending)
 		return NULL;
-	*pending = (struct pending){
-	    .dns = dns, .key = key, .lookup = dns_lookup_start(upstream, question, answered, pending)};
+	*pending = (struct pending){.dns = dns, .key = key, .lookup = dns_lookup_start(upstream, question, 0, answered, pending)};
 	if (!pending->lookup) {
 		free(pending);
 		return NULL;

@@ -3,8 +3,16 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 
-enum { ROUNDS = 2 };
+#include "control/base/cleanup.h"
+#include "dataplane/clock.h"
+
+enum {
+	ROUNDS = 2,
+	WHOLE_ROUNDS = 3,
+	NEARLY_FULL = DNS_EDNS_ROOM - 400, /* one more SRV record with its additional records might not have fitted */
+};
 
 struct attempt {
 	struct dns_lookup *lookup;
@@ -21,11 +29,14 @@ struct outcome {
 };
 
 struct dns_lookup {
-	uv_timer_t timer;
+	struct poller_timer timer;
 	struct upstream *upstream;
 	struct dns_question question;
 	dns_lookup_done done;
 	void *context;
+	bool wants_whole;
+	uint8_t *doubtful; /* the answer that counts if no better one comes, or NULL */
+	size_t doubtful_size;
 	uint64_t deadline_ms;
 	unsigned int turn; /* the next one; counts servers through all rounds */
 	struct upstream_server *order[UPSTREAM_SERVERS_MAX];
@@ -39,28 +50,29 @@ static void close_attempt(struct attempt *attempt)
 	attempt->exchange = NULL;
 }
 
-static void closed(uv_handle_t *handle)
-{
-	free(handle->data);
-}
-
 void dns_lookup_cancel(struct dns_lookup *lookup)
 {
 	for (unsigned int i = 0; i < LOOKUP_SOCKETS_MAX; i++)
 		close_attempt(&lookup->attempts[i]);
 	upstream_release(lookup->upstream);
-	uv_close((uv_handle_t *)&lookup->timer, closed);
+	poller_timer_stop(&lookup->timer);
+	free(lookup->doubtful);
+	free(lookup);
 }
 
 static void finish(struct dns_lookup *lookup, const uint8_t *answer, size_t size)
 {
-	dns_lookup_cancel(lookup); /* its memory stays until the loop has turned */
-	lookup->done(lookup->context, answer, size);
+	uint8_t *doubtful = steal_ptr(&lookup->doubtful); /* it may be the answer */
+	const dns_lookup_done done = lookup->done;
+	void *context = lookup->context;
+
+	dns_lookup_cancel(lookup);
+	done(context, answer, size);
+	free(doubtful);
 }
 
 /* -- sending ------------------------------------------------------------------------------- */
 static void attempt_done(void *context, const uint8_t *answer, size_t size);
-static void timed_out(uv_timer_t *timer);
 
 static bool is_our_shortage(int err)
 {
@@ -77,7 +89,7 @@ static bool send_attempt(struct attempt *attempt)
 						 .edns = attempt->edns,
 						 .done = attempt_done,
 						 .context = attempt};
-	const int err = exchange_open(lookup->upstream->loop, &lookup->question, &options, &attempt->exchange);
+	const int err = exchange_open(lookup->upstream->poller, &lookup->question, &options, &attempt->exchange);
 
 	lookup->outcomes[attempt->place].is_over |= err != 0;
 	if (err && !is_our_shortage(err)) /* no route or no interface, whatever the name */
@@ -85,10 +97,11 @@ static bool send_attempt(struct attempt *attempt)
 	return !err;
 }
 
-/* A free slot, or else each in turn. */
+/* A free slot, or else each in turn. Short turns share the last, so that a slow answer to the first ones counts. */
 static struct attempt *take_slot(struct dns_lookup *lookup)
 {
-	struct attempt *attempt = &lookup->attempts[lookup->turn % LOOKUP_SOCKETS_MAX];
+	const unsigned int slot = lookup->wants_whole ? LOOKUP_SOCKETS_MAX - 1 : lookup->turn % LOOKUP_SOCKETS_MAX;
+	struct attempt *attempt = &lookup->attempts[slot];
 
 	for (unsigned int i = 0; i < LOOKUP_SOCKETS_MAX && attempt->exchange; i++)
 		if (!lookup->attempts[i].exchange)
@@ -97,31 +110,68 @@ static struct attempt *take_slot(struct dns_lookup *lookup)
 	return attempt;
 }
 
+static bool has_stream_to(const struct dns_lookup *lookup, unsigned int place)
+{
+	for (const struct attempt *attempt = lookup->attempts; attempt < lookup->attempts + LOOKUP_SOCKETS_MAX; attempt++)
+		if (attempt->exchange && attempt->tcp && attempt->place == place)
+			return true;
+	return false;
+}
+
 static bool ask(struct dns_lookup *lookup, unsigned int place)
 {
-	struct attempt *attempt = take_slot(lookup);
+	const struct upstream_server *server = lookup->order[place];
+	const unsigned int round = lookup->turn / lookup->upstream->list.count;
+	struct attempt next = {.lookup = lookup, .place = place};
+	struct attempt *attempt;
 
-	*attempt = (struct attempt){
-	    .lookup = lookup, .place = place, .edns = uv_now(lookup->upstream->loop) >= lookup->order[place]->plain_until_ms};
+	if (!lookup->wants_whole)
+		next.edns = dp_now_ms() >= server->plain_until_ms;
+	else if (round == 1)
+		next.tcp = true;
+	else
+		next.edns = round == 0 || server->knows_edns;
+	if (next.tcp && has_stream_to(lookup, place))
+		return false;
+	attempt = take_slot(lookup);
+	*attempt = next;
 	if (!send_attempt(attempt))
 		return false;
 	lookup->outcomes[place].cause = -ETIMEDOUT;
 	return true;
 }
 
+static uint64_t turn_ms(const struct dns_lookup *lookup)
+{
+	const unsigned int count = lookup->upstream->list.count;
+
+	if (lookup->wants_whole)
+		return LOOKUP_WHOLE_TURN_MS;
+	return LOOKUP_DEADLINE_MS / 3 / count * (1 + lookup->turn / count);
+}
+
+static void wait_until(struct dns_lookup *lookup, uint64_t due_ms)
+{
+	poller_timer_stop(&lookup->timer);
+	poller_timer_start(lookup->upstream->poller, &lookup->timer, due_ms);
+}
+
 /* Asks the next server, or waits for the open attempts. False: no answer can come any more. */
 static bool advance(struct dns_lookup *lookup)
 {
 	const unsigned int count = lookup->upstream->list.count;
-	const uint64_t now = uv_now(lookup->upstream->loop);
+	const uint64_t now = dp_now_ms();
+	const unsigned int rounds = lookup->wants_whole ? WHOLE_ROUNDS : ROUNDS;
 	uint64_t wait_ms = lookup->deadline_ms - now;
 	bool is_open = false;
 
 	if (now >= lookup->deadline_ms)
 		return false;
-	for (; lookup->turn < ROUNDS * count && !is_open; lookup->turn++) {
+	if (lookup->doubtful && lookup->turn >= count)
+		return false;
+	for (; lookup->turn < rounds * count && !is_open; lookup->turn++) {
 		const unsigned int place = lookup->turn % count;
-		const uint64_t timeout_ms = LOOKUP_DEADLINE_MS / 3 / count * (1 + lookup->turn / count);
+		const uint64_t timeout_ms = turn_ms(lookup);
 
 		is_open = !lookup->outcomes[place].is_over && ask(lookup, place);
 		if (is_open && timeout_ms < wait_ms)
@@ -130,14 +180,16 @@ static bool advance(struct dns_lookup *lookup)
 	for (unsigned int i = 0; i < LOOKUP_SOCKETS_MAX; i++)
 		is_open |= lookup->attempts[i].exchange != NULL;
 	if (is_open)
-		uv_timer_start(&lookup->timer, timed_out, wait_ms, 0);
+		wait_until(lookup, now + wait_ms);
 	return is_open;
 }
 
-static void timed_out(uv_timer_t *timer)
+static void go_on(void *context)
 {
-	if (!advance(timer->data))
-		finish(timer->data, NULL, 0);
+	struct dns_lookup *lookup = context;
+
+	if (!advance(lookup))
+		finish(lookup, lookup->doubtful, lookup->doubtful_size);
 }
 
 /* -- answers ------------------------------------------------------------------------------- */
@@ -158,7 +210,7 @@ static bool adapt(struct attempt *attempt, const uint8_t *answer)
 	struct upstream_server *server = attempt->lookup->order[attempt->place];
 
 	if (dns_answer_code(answer) == ns_r_formerr && attempt->edns) {
-		server->plain_until_ms = uv_now(server->upstream->loop) + UPSTREAM_PLAIN_MS;
+		server->plain_until_ms = dp_now_ms() + UPSTREAM_PLAIN_MS;
 		attempt->edns = false;
 		return true;
 	}
@@ -173,31 +225,86 @@ static bool is_failure(int code)
 	return code == ns_r_servfail || code == ns_r_refused || code == ns_r_notimpl || code == ns_r_formerr;
 }
 
+/* AGAIN: ask the same server, as the attempt now says. */
+enum verdict { TAKE, AGAIN, PASS_OVER };
+
+static enum verdict judge(struct attempt *attempt, const uint8_t *answer)
+{
+	if (adapt(attempt, answer))
+		return AGAIN;
+	return is_failure(dns_answer_code(answer)) ? PASS_OVER : TAKE;
+}
+
+static void keep_doubtful(struct dns_lookup *lookup, const uint8_t *answer, size_t size)
+{
+	if (lookup->doubtful)
+		return;
+	lookup->doubtful = malloc(size);
+	if (!lookup->doubtful)
+		return;
+	memcpy(lookup->doubtful, answer, size);
+	lookup->doubtful_size = size;
+	wait_until(lookup, dp_now_ms() + LOOKUP_WHOLE_TURN_MS);
+}
+
+static enum verdict again_by_tcp(struct attempt *attempt)
+{
+	attempt->tcp = true;
+	attempt->edns = false;
+	return AGAIN;
+}
+
+/* By the table in lookup.h. */
+static enum verdict judge_whole(struct attempt *attempt, const uint8_t *answer, size_t size)
+{
+	const struct dns_summary summary = dns_answer_summary(answer, size);
+
+	if (attempt->tcp)
+		return summary.is_conclusive ? TAKE : PASS_OVER;
+	if (answer[2] & DNS_TRUNCATED || size > NEARLY_FULL)
+		return again_by_tcp(attempt);
+	if (attempt->edns)
+		attempt->lookup->order[attempt->place]->knows_edns = summary.has_edns;
+	if (!summary.is_conclusive) {
+		if (!attempt->edns || summary.has_edns)
+			return PASS_OVER;
+		attempt->edns = false;
+		return AGAIN;
+	}
+	if (summary.has_edns || !summary.has_answers)
+		return TAKE;
+	keep_doubtful(attempt->lookup, answer, size);
+	return again_by_tcp(attempt);
+}
+
 static void attempt_done(void *context, const uint8_t *answer, size_t size)
 {
 	struct attempt *attempt = context;
 	struct dns_lookup *lookup = attempt->lookup;
 	struct outcome *outcome = &lookup->outcomes[attempt->place];
+	const bool may_have_other_transport = lookup->wants_whole && !answer;
+	enum verdict verdict = PASS_OVER;
 
 	close_attempt(attempt);
-	if (answer)
-		upstream_server_answered(lookup->order[attempt->place]);
 	outcome->cause = answer ? 0 : -ECONNREFUSED;
-	if (answer && adapt(attempt, answer)) {
-		if (send_attempt(attempt))
-			return;
-	} else if (answer && !is_failure(dns_answer_code(answer))) {
+	if (answer) {
+		upstream_server_answered(lookup->order[attempt->place]);
+		verdict = lookup->wants_whole ? judge_whole(attempt, answer, size) : judge(attempt, answer);
+	}
+	if (verdict == TAKE) {
 		blame_earlier(lookup, attempt->place);
 		finish(lookup, answer, size);
 		return;
 	}
-	outcome->is_over = true;
-	if (!advance(lookup))
-		finish(lookup, NULL, 0);
+	if (verdict == AGAIN && send_attempt(attempt))
+		return;
+	if (!may_have_other_transport)
+		outcome->is_over = true;
+	go_on(lookup);
 }
 
-struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_question *question, dns_lookup_done done,
-				    void *context)
+struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_question *question, unsigned int flags,
+				    dns_lookup_done done, void *context)
 {
 	struct dns_lookup *lookup = malloc(sizeof(*lookup));
 
@@ -207,10 +314,14 @@ struct dns_lookup *dns_lookup_start(struct upstream *upstream, const struct dns_
 				      .question = *question,
 				      .done = done,
 				      .context = context,
-				      .deadline_ms = uv_now(upstream->loop) + LOOKUP_DEADLINE_MS};
-	uv_timer_init(upstream->loop, &lookup->timer);
-	lookup->timer.data = lookup;
-	upstream_order(upstream, question, lookup->order);
+				      .wants_whole = flags & LOOKUP_WHOLE,
+				      .deadline_ms = dp_now_ms() + LOOKUP_DEADLINE_MS};
+	poller_timer_init(&lookup->timer, go_on, lookup);
+	if (flags & LOOKUP_LISTED_ORDER)
+		for (unsigned int i = 0; i < upstream->list.count; i++)
+			lookup->order[i] = &upstream->servers[i];
+	else
+		upstream_order(upstream, question, lookup->order);
 	for (unsigned int i = 0; i < upstream->list.count; i++)
 		lookup->outcomes[i].answers = lookup->order[i]->answers;
 	if (advance(lookup))

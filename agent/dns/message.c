@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <ctype.h>
+#include <resolv.h>
 #include <string.h>
 #include <strings.h>
 
@@ -20,7 +21,8 @@ enum {
 	LIFETIME_MAX_S = 3600,
 	NEGATIVE_MAX_S = 60,
 	OPCODE = 0x7800,
-	ALIASES_MAX = 16, /* in a chain of CNAME records */
+	SRV_FIXED_SIZE = 6, /* priority, weight and port */
+	ALIASES_MAX = 16,   /* in a chain of CNAME records */
 };
 /* Offsets. */
 enum { ID = 0, FLAGS = 2, QUESTIONS = 4, ANSWERS = 6, AUTHORITIES = 8, ADDITIONALS = 10 };
@@ -47,25 +49,94 @@ static void put32(uint8_t *at, uint32_t value)
 	put16(at + 2, value & 0xffff);
 }
 
-/* -- questions ----------------------------------------------------------------------------- */
-static int read_edns(ns_msg *message, struct dns_question *out)
+/* -- records ------------------------------------------------------------------------------- */
+/* Skips a name and so many bytes after it. NULL: the message ends before. */
+static const uint8_t *skip_name(const uint8_t *at, const uint8_t *end, int fixed_size)
 {
-	for (int i = 0; i < ns_msg_count(*message, ns_s_ar); i++) {
-		ns_rr record;
+	const int size = dn_skipname(at, end);
 
-		if (ns_parserr(message, ns_s_ar, i, &record) < 0)
-			return ns_r_formerr;
-		if (ns_rr_type(record) != ns_t_opt)
+	if (size < 0 || end - at < size + fixed_size)
+		return NULL;
+	return at + size + fixed_size;
+}
+
+bool dns_cursor_open(struct dns_cursor *cursor, const uint8_t *message, size_t size)
+{
+	const uint8_t *end = message + size, *at;
+	unsigned int records = 0;
+
+	if (size < NS_HFIXEDSZ)
+		return false;
+	at = message + NS_HFIXEDSZ;
+	for (unsigned int left = get16(message + QUESTIONS); left; left--) {
+		at = skip_name(at, end, NS_QFIXEDSZ);
+		if (!at)
+			return false;
+	}
+	*cursor = (struct dns_cursor){.message = message, .at = at, .end = end};
+	for (size_t section = ns_s_an; section < ns_s_max; section++) {
+		cursor->left[section] = get16(message + QUESTIONS + 2 * section);
+		records += cursor->left[section];
+	}
+	for (; records; records--) {
+		at = skip_name(at, end, NS_RRFIXEDSZ);
+		if (!at || end - at < get16(at - 2))
+			return false;
+		at += get16(at - 2);
+	}
+	return at == end;
+}
+
+bool dns_cursor_next(struct dns_cursor *cursor, struct dns_record *out)
+{
+	ns_sect section = ns_s_an;
+	const uint8_t *fixed;
+	int name_size;
+
+	while (section < ns_s_max && !cursor->left[section])
+		section++;
+	if (section == ns_s_max)
+		return false;
+	name_size = dn_expand(cursor->message, cursor->end, cursor->at, out->name, sizeof(out->name));
+	cursor->has_failed = name_size < 0;
+	if (cursor->has_failed)
+		return false;
+	fixed = cursor->at + name_size;
+	out->section = section;
+	out->type = get16(fixed);
+	out->class = get16(fixed + 2);
+	out->ttl = get32(fixed + 4);
+	out->size = get16(fixed + 8);
+	out->data = fixed + NS_RRFIXEDSZ;
+	cursor->at = out->data + out->size;
+	cursor->left[section]--;
+	return true;
+}
+
+bool dns_record_target(const struct dns_cursor *cursor, const struct dns_record *record, char name[NS_MAXDNAME])
+{
+	const int offset = record->type == ns_t_srv ? SRV_FIXED_SIZE : 0;
+
+	if (record->size <= offset)
+		return false;
+	return dn_expand(cursor->message, cursor->end, record->data + offset, name, NS_MAXDNAME) == record->size - offset;
+}
+
+/* -- questions ----------------------------------------------------------------------------- */
+static int read_edns(struct dns_cursor *cursor, struct dns_question *out)
+{
+	for (struct dns_record record; dns_cursor_next(cursor, &record);) {
+		if (record.section != ns_s_ar || record.type != ns_t_opt)
 			continue;
 		if (out->edns) /* a second one */
 			return ns_r_formerr;
 		out->edns = true;
-		out->dnssec = ns_rr_ttl(record) & DNSSEC_OK;
-		out->room = (uint16_t)ns_rr_class(record);
-		if (ns_rr_ttl(record) >> 16 & 0xff)
+		out->dnssec = record.ttl & DNSSEC_OK;
+		out->room = record.class;
+		if (record.ttl >> 16 & 0xff)
 			return ns_r_badvers;
 	}
-	return ns_r_noerror;
+	return cursor->has_failed ? ns_r_formerr : ns_r_noerror;
 }
 
 /* Its size with type and class; 0: malformed. A compressed name has nothing to refer to here. */
@@ -83,7 +154,7 @@ static uint16_t asked_size(const uint8_t *message, size_t size)
 
 int dns_question_read(const uint8_t *message, size_t size, struct dns_question *out)
 {
-	ns_msg parsed;
+	struct dns_cursor cursor;
 	uint16_t flags, asked;
 	int error;
 
@@ -99,7 +170,7 @@ int dns_question_read(const uint8_t *message, size_t size, struct dns_question *
 	};
 	if (out->opcode != ns_o_query)
 		return ns_r_notimpl;
-	if (ns_initparse(message, (int)size, &parsed) < 0 || ns_msg_count(parsed, ns_s_qd) != 1)
+	if (!dns_cursor_open(&cursor, message, size) || get16(message + QUESTIONS) != 1)
 		return ns_r_formerr;
 	asked = asked_size(message, size);
 	if (!asked)
@@ -108,11 +179,25 @@ int dns_question_read(const uint8_t *message, size_t size, struct dns_question *
 	out->asked_size = asked;
 	out->type = get16(out->asked + asked - 4);
 	out->class = get16(out->asked + asked - 2);
-	error = read_edns(&parsed, out);
+	error = read_edns(&cursor, out);
 	out->room = out->room < NS_PACKETSZ        ? NS_PACKETSZ
 		    : out->room > DNS_UDP_ROOM_MAX ? DNS_UDP_ROOM_MAX
 						   : out->room;
 	return error;
+}
+
+bool dns_question_make(const char *name, uint16_t type, struct dns_question *out)
+{
+	struct dns_question question = {.recursion = true, .type = type, .class = ns_c_in};
+	const int size = dn_comp(name, question.asked, NS_MAXCDNAME, NULL, NULL);
+
+	if (size < 0)
+		return false;
+	put16(question.asked + size, type);
+	put16(question.asked + size + 2, ns_c_in);
+	question.asked_size = (uint16_t)(size + NS_QFIXEDSZ);
+	*out = question;
+	return true;
 }
 
 void dns_question_name(const struct dns_question *question, char name[NS_MAXDNAME])
@@ -232,37 +317,33 @@ size_t dns_reply_end(struct dns_reply *reply, int error, bool own)
 }
 
 /* -- answers of other servers -------------------------------------------------------------- */
-static const ns_sect sections[] = {ns_s_an, ns_s_ns, ns_s_ar};
-
 uint32_t dns_answer_lifetime(const uint8_t *answer, size_t size)
 {
 	uint32_t lifetime = LIFETIME_MAX_S;
 	bool negative, said = false;
-	ns_msg parsed;
+	struct dns_cursor cursor;
 	int error;
 
-	if (ns_initparse(answer, (int)size, &parsed) < 0 || get16(answer + FLAGS) & TC)
+	if (!dns_cursor_open(&cursor, answer, size) || get16(answer + FLAGS) & TC)
 		return 0;
 	error = get16(answer + FLAGS) & RCODE;
 	if (error != ns_r_noerror && error != ns_r_nxdomain)
 		return 0;
-	negative = error || !ns_msg_count(parsed, ns_s_an);
-	for (size_t s = 0; s < sizeof(sections) / sizeof(sections[0]); s++)
-		for (int i = 0; i < ns_msg_count(parsed, sections[s]); i++) {
-			ns_rr record;
-			uint32_t least;
+	negative = error || !get16(answer + ANSWERS);
+	for (struct dns_record record; dns_cursor_next(&cursor, &record);) {
+		uint32_t least;
 
-			if (ns_parserr(&parsed, sections[s], i, &record) < 0)
-				return 0;
-			if (ns_rr_type(record) == ns_t_opt)
-				continue;
-			lifetime = ns_rr_ttl(record) < lifetime ? ns_rr_ttl(record) : lifetime;
-			if (!negative || ns_rr_type(record) != ns_t_soa || ns_rr_rdlen(record) < 22)
-				continue;
-			least = get32(ns_rr_rdata(record) + ns_rr_rdlen(record) - 4);
-			lifetime = least < lifetime ? least : lifetime;
-			said = true;
-		}
+		if (record.type == ns_t_opt)
+			continue;
+		lifetime = record.ttl < lifetime ? record.ttl : lifetime;
+		if (!negative || record.type != ns_t_soa || record.size < 22)
+			continue;
+		least = get32(record.data + record.size - 4);
+		lifetime = least < lifetime ? least : lifetime;
+		said = true;
+	}
+	if (cursor.has_failed)
+		return 0;
 	if (!negative)
 		return lifetime;
 	return !said ? 0 : lifetime < NEGATIVE_MAX_S ? lifetime : NEGATIVE_MAX_S;
@@ -290,7 +371,7 @@ int dns_answer_code(const uint8_t *answer)
 bool dns_answer_matches(const uint8_t *answer, size_t size, const struct dns_question *question,
 			uint16_t id)
 {
-	ns_msg parsed;
+	struct dns_cursor cursor;
 	int code;
 
 	if (size < NS_HFIXEDSZ || get16(answer + ID) != id ||
@@ -300,8 +381,54 @@ bool dns_answer_matches(const uint8_t *answer, size_t size, const struct dns_que
 	if (!get16(answer + QUESTIONS))
 		return code == ns_r_formerr || code == ns_r_servfail || code == ns_r_notimpl ||
 		       code == ns_r_refused;
-	return is_answer_to(answer, size, question) &&
-	       (get16(answer + FLAGS) & TC || ns_initparse(answer, (int)size, &parsed) == 0);
+	return is_answer_to(answer, size, question) && (get16(answer + FLAGS) & TC || dns_cursor_open(&cursor, answer, size));
+}
+
+static bool is_well_formed(const struct dns_cursor *cursor, const struct dns_record *record)
+{
+	char target[NS_MAXDNAME];
+
+	switch (record->type) {
+	case ns_t_a:
+		return record->size == NS_INADDRSZ;
+	case ns_t_aaaa:
+		return record->size == NS_IN6ADDRSZ;
+	case ns_t_cname:
+	case ns_t_srv:
+		return dns_record_target(cursor, record, target);
+	default:
+		return true;
+	}
+}
+
+struct dns_summary dns_answer_summary(const uint8_t *answer, size_t size)
+{
+	struct dns_summary summary = {0};
+	bool has_soa = false, has_ns = false, is_referral;
+	struct dns_cursor cursor;
+	unsigned int flags, code;
+
+	if (!dns_cursor_open(&cursor, answer, size))
+		return summary;
+	flags = get16(answer + FLAGS);
+	code = flags & RCODE;
+	for (struct dns_record record; dns_cursor_next(&cursor, &record);) {
+		if (record.section == ns_s_an && !is_well_formed(&cursor, &record))
+			return summary;
+		summary.has_answers |= record.section == ns_s_an;
+		has_soa |= record.type == ns_t_soa;
+		has_ns |= record.type == ns_t_ns;
+		if (record.type == ns_t_opt) {
+			summary.has_edns = true;
+			code |= record.ttl >> 24 << 4;
+		}
+	}
+	if (cursor.has_failed || flags & TC)
+		return summary;
+	/* RFC 2308 section 2.2. A server that has neither the zone nor recursion knows nothing of the name. */
+	is_referral = !summary.has_answers && !has_soa && !(flags & AA) && (has_ns || !(flags & RA));
+	summary.is_conclusive = code == ns_r_nxdomain || (code == ns_r_noerror && !is_referral);
+	return summary;
 }
 
 /* The question's name, and the names that CNAME records have led to. */
@@ -310,58 +437,52 @@ struct chain {
 	char names[1 + ALIASES_MAX][NS_MAXDNAME];
 };
 
-/* Names as libc prints them: no dot at the end, and "." for the root. */
+/* Names as libc prints them: no dot at the end, and "" for the root. */
 static bool is_in_zone(const char *name, const char *zone)
 {
 	const size_t length = strlen(name), zone_length = strlen(zone);
 
-	if (!strcmp(zone, ".") || !strcasecmp(name, zone))
+	if (!*zone || !strcasecmp(name, zone))
 		return true;
 	return length > zone_length && name[length - zone_length - 1] == '.' &&
 	       !strcasecmp(name + length - zone_length, zone);
 }
 
-static bool is_related(const struct chain *chain, ns_sect section, const ns_rr *record)
+static bool is_related(const struct chain *chain, const struct dns_record *record)
 {
-	const int type = (int)ns_rr_type(*record);
+	const ns_sect section = record->section;
+	const int type = record->type;
 	const bool of_zone = section == ns_s_ns || type == ns_t_dname || type == ns_t_rrsig;
 
 	/* A proof that a name does not exist is about its neighbours; the task validates it. */
 	if (section == ns_s_ns && (type == ns_t_nsec || type == ns_t_nsec3 || type == ns_t_rrsig))
 		return true;
 	for (unsigned int i = 0; i < chain->count; i++)
-		if (of_zone ? is_in_zone(chain->names[i], ns_rr_name(*record))
-			    : !strcasecmp(chain->names[i], ns_rr_name(*record)))
+		if (of_zone ? is_in_zone(chain->names[i], record->name) : !strcasecmp(chain->names[i], record->name))
 			return true;
 	return false;
 }
 
 size_t dns_answer_related_size(const uint8_t *answer, size_t size)
 {
-	size_t end = NS_HFIXEDSZ + asked_size(answer, size);
+	struct dns_cursor cursor;
+	struct dns_record record;
 	struct chain chain;
-	ns_msg parsed;
-	ns_rr record;
 
-	if (ns_initparse(answer, (int)size, &parsed) < 0 || ns_msg_count(parsed, ns_s_qd) != 1 ||
-	    end == NS_HFIXEDSZ || ns_parserr(&parsed, ns_s_qd, 0, &record) < 0)
+	if (!dns_cursor_open(&cursor, answer, size) || get16(answer + QUESTIONS) != 1 || !asked_size(answer, size))
+		return 0;
+	if (dn_expand(answer, answer + size, answer + NS_HFIXEDSZ, chain.names[0], NS_MAXDNAME) < 0)
 		return 0;
 	chain.count = 1;
-	memcpy(chain.names[0], record.name, sizeof(record.name));
-	for (size_t s = 0; sections[s] != ns_s_ar; s++)
-		for (int i = 0; i < ns_msg_count(parsed, sections[s]); i++) {
-			if (ns_parserr(&parsed, sections[s], i, &record) < 0 ||
-			    !is_related(&chain, sections[s], &record))
-				return 0;
-			end = (size_t)(ns_rr_rdata(record) + ns_rr_rdlen(record) - answer);
-			if (sections[s] != ns_s_an || ns_rr_type(record) != ns_t_cname)
-				continue;
-			if (chain.count > ALIASES_MAX ||
-			    ns_name_uncompress(answer, answer + size, ns_rr_rdata(record),
-					       chain.names[chain.count++], NS_MAXDNAME) < 0)
-				return 0;
-		}
-	return end;
+	while (cursor.left[ns_s_an] || cursor.left[ns_s_ns]) {
+		if (!dns_cursor_next(&cursor, &record) || !is_related(&chain, &record))
+			return 0;
+		if (record.section != ns_s_an || record.type != ns_t_cname)
+			continue;
+		if (chain.count > ALIASES_MAX || !dns_record_target(&cursor, &record, chain.names[chain.count++]))
+			return 0;
+	}
+	return (size_t)(cursor.at - answer);
 }
 
 struct relay {
@@ -373,46 +494,33 @@ struct relay {
 
 /* What fits. An OPT record speaks of the way between two servers and is made anew; what may come
  * behind it is left out, for names there may refer to places that move. */
-static bool measure(ns_msg *parsed, const uint8_t *answer, size_t room, struct relay *out)
+static bool measure(struct dns_cursor *cursor, size_t room, struct relay *out)
 {
-	for (size_t s = 0; s < sizeof(sections) / sizeof(sections[0]); s++)
-		for (int i = 0; i < ns_msg_count(*parsed, sections[s]); i++) {
-			ns_rr record;
-			size_t end;
+	for (struct dns_record record; dns_cursor_next(cursor, &record);) {
+		const size_t end = (size_t)(cursor->at - cursor->message);
 
-			if (ns_parserr(parsed, sections[s], i, &record) < 0)
-				return false;
-			if (ns_rr_type(record) == ns_t_opt) {
-				out->error |= ns_rr_ttl(record) >> 24 << 4;
-				return true;
-			}
-			end = (size_t)(ns_rr_rdata(record) + ns_rr_rdlen(record) - answer);
-			if (end > room) {
-				out->cut = sections[s] != ns_s_ar;
-				return true;
-			}
-			out->end = end;
-			out->counts[s]++;
+		if (record.type == ns_t_opt) {
+			out->error |= record.ttl >> 24 << 4;
+			return true;
 		}
-	return true;
+		if (end > room) {
+			out->cut = record.section != ns_s_ar;
+			return true;
+		}
+		out->end = end;
+		out->counts[record.section - ns_s_an]++;
+	}
+	return !cursor->has_failed;
 }
 
 static void age_records(uint8_t *bytes, size_t size, uint32_t age)
 {
-	ns_msg parsed;
+	struct dns_cursor cursor;
 
-	if (!age || ns_initparse(bytes, (int)size, &parsed) < 0)
+	if (!age || !dns_cursor_open(&cursor, bytes, size))
 		return;
-	for (size_t s = 0; s < sizeof(sections) / sizeof(sections[0]); s++)
-		for (int i = 0; i < ns_msg_count(parsed, sections[s]); i++) {
-			ns_rr record;
-			uint8_t *ttl;
-
-			if (ns_parserr(&parsed, sections[s], i, &record) < 0)
-				return;
-			ttl = bytes + (ns_rr_rdata(record) - bytes) - 6;
-			put32(ttl, ns_rr_ttl(record) > age ? ns_rr_ttl(record) - age : 0);
-		}
+	for (struct dns_record record; dns_cursor_next(&cursor, &record);)
+		put32(bytes + (record.data - bytes) - 6, record.ttl > age ? record.ttl - age : 0);
 }
 
 size_t dns_answer_relay(const uint8_t *answer, size_t size, uint32_t age,
@@ -421,15 +529,15 @@ size_t dns_answer_relay(const uint8_t *answer, size_t size, uint32_t age,
 	struct dns_reply reply;
 	struct relay relay = {0};
 	unsigned int flags;
-	ns_msg parsed;
+	struct dns_cursor cursor;
 
-	if (ns_initparse(answer, (int)size, &parsed) < 0 || !is_answer_to(answer, size, question))
+	if (!dns_cursor_open(&cursor, answer, size) || !is_answer_to(answer, size, question))
 		return 0;
 	dns_reply_begin(&reply, question, bytes, room);
 	relay.end = reply.size;
 	flags = get16(answer + FLAGS);
 	relay.error = flags & RCODE;
-	if (!measure(&parsed, answer, reply.room, &relay))
+	if (!measure(&cursor, reply.room, &relay))
 		return 0;
 	/* The question as this asker wrote it; records may refer to it. */
 	memcpy(bytes + reply.size, answer + reply.size, relay.end - reply.size);

@@ -3,7 +3,7 @@
 #define FL_AGENT_DNS_MESSAGE_H
 /*
  * DNS messages (RFC 1035, EDNS: RFC 6891): questions that tasks ask, replies to them. Pure: bytes
- * in, bytes out. libc's parser (arpa/nameser.h) reads what strangers send.
+ * in, bytes out. libc unpacks the names. Its parser of records would make every node map libresolv.
  */
 #include <arpa/nameser.h>
 #include <stdbool.h>
@@ -18,6 +18,28 @@ enum {
 	DNS_SILENCE = -1,
 	DNS_TRUNCATED = 0x02, /* TC, in a message's third byte */
 };
+
+struct dns_record {
+	ns_sect section;
+	char name[NS_MAXDNAME]; /* no dot at the end, and "" for the root */
+	uint16_t type, class;
+	uint32_t ttl;
+	const uint8_t *data; /* within the message */
+	uint16_t size;
+};
+
+/* Reads a message's records in their order. */
+struct dns_cursor {
+	const uint8_t *message, *at, *end;
+	unsigned int left[ns_s_max];
+	bool has_failed; /* at a malformed name */
+};
+/* False: the message does not end with its last record. */
+bool dns_cursor_open(struct dns_cursor *cursor, const uint8_t *message, size_t size);
+/* False after the last record, or with has_failed. */
+bool dns_cursor_next(struct dns_cursor *cursor, struct dns_record *out);
+/* The name with which a CNAME or SRV record ends. False: it is malformed. */
+bool dns_record_target(const struct dns_cursor *cursor, const struct dns_record *record, char name[NS_MAXDNAME]);
 
 struct dns_question {
 	uint16_t id;
@@ -34,6 +56,8 @@ struct dns_question {
 
 /* ns_r_noerror, or the error that the asker gets; DNS_SILENCE: what came is no question. */
 int dns_question_read(const uint8_t *message, size_t size, struct dns_question *out);
+/* False: that is no name, or too long. */
+bool dns_question_make(const char *name, uint16_t type, struct dns_question *out);
 /* In lower case, without a dot at the end. */
 void dns_question_name(const struct dns_question *question, char name[NS_MAXDNAME]);
 
@@ -75,6 +99,12 @@ bool dns_answer_matches(const uint8_t *answer, size_t size, const struct dns_que
 			uint16_t id);
 /* The RCODE of a whole header. */
 int dns_answer_code(const uint8_t *answer);
+struct dns_summary {
+	bool
+	    is_conclusive; /* it has the records, or says that there are none; its A, AAAA, CNAME and SRV answers are well-formed */
+	bool has_answers, has_edns;
+};
+struct dns_summary dns_answer_summary(const uint8_t *answer, size_t size);
 /* The bytes before the additional section, if every record in them belongs to the question's name
  * or to its chain of aliases (RFC 5452 section 6); else 0. */
 size_t dns_answer_related_size(const uint8_t *answer, size_t size);

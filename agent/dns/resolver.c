@@ -23,6 +23,7 @@ enum {
 struct file {
 	const char *servers[NAMESERVERS_MAX + 1], *v6[NAMESERVERS_MAX + 1];
 	const char *search[WORDS_MAX + 1], *options[WORDS_MAX + 1];
+	bool has_search, is_unreadable;
 };
 
 struct reader {
@@ -94,6 +95,7 @@ static void read_line(struct reader *reader, struct file *file, char *line)
 			ignore(reader, "nameserver", word, "each needs a line of its own");
 	} else if (!strcmp(keyword, "search") || !strcmp(keyword, "domain")) {
 		memset(file->search, 0, sizeof(file->search)); /* the last line counts */
+		file->has_search = true;
 		while ((word = strtok_r(NULL, SPACE, &rest)))
 			if (strcmp(word, ".") != 0)
 				add_word(reader, file->search, "search domain", word,
@@ -117,6 +119,7 @@ static void read_file(struct reader *reader, const char *path, struct file *file
 
 	memset(file, 0, sizeof(*file));
 	reader->path = path;
+	file->is_unreadable = err < 0 && err != -ENOENT && err != -EINVAL; /* the last: a link to /dev/null */
 	if (err < 0 && err != -ENOENT)
 		ignore(reader, "file", path, strerror(-err));
 	if (err < 0 || !text)
@@ -166,6 +169,37 @@ void resolver_of_node(bool shares_network, struct text_pool *texts, struct resol
 	out->search = keep(file.search, texts);
 	out->options = keep(file.options, texts);
 	out->problems = keep(reader.problems, texts);
+}
+
+/* As if the file ended with this line. words may be NULL. */
+static void append_line(struct reader *reader, struct file *file, const char *keyword, const char *words)
+{
+	char line[1024];
+
+	if (!words)
+		return;
+	snprintf(line, sizeof(line), "%s %s", keyword, words);
+	read_line(reader, file, line);
+}
+
+bool resolver_of_process(struct text_pool *texts, struct resolver *out)
+{
+	struct reader reader = {.shares_network = true, .texts = texts};
+	char host[256] = "";
+	struct file file;
+
+	read_file(&reader, "/etc/resolv.conf", &file);
+	append_line(&reader, &file, "search", secure_getenv("LOCALDOMAIN"));
+	append_line(&reader, &file, "options", secure_getenv("RES_OPTIONS"));
+	if (!file.has_search && !gethostname(host, sizeof(host) - 1))
+		append_line(&reader, &file, "search", strchr(host, '.'));
+	if (!file.servers[0])
+		append_line(&reader, &file, "nameserver", "127.0.0.1");
+	*out = (struct resolver){.nameservers = keep(file.servers, texts),
+				 .search = keep(file.search, texts),
+				 .options = keep(file.options, texts),
+				 .problems = keep(reader.problems, texts)};
+	return !texts->failed && !file.is_unreadable;
 }
 
 void resolver_report(const struct resolver *resolver, uint32_t *reported,

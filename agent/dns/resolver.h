@@ -25,6 +25,9 @@ struct resolver {
 /* shares_network: the task has the node's own, loopback included. What *out points to lives in
  * texts. */
 void resolver_of_node(bool shares_network, struct text_pool *texts, struct resolver *out);
+/* What libc would use in this process: /etc/resolv.conf, LOCALDOMAIN and RES_OPTIONS, by default 127.0.0.1 and the host name's
+ * domain. False: no memory, or the file exists and cannot be read. */
+bool resolver_of_process(struct text_pool *texts, struct resolver *out);
 /* Logs the problems, unless they are those of the last call with this *reported, which begins as 0.
  * said may be NULL. */
 void resolver_report(const struct resolver *resolver, uint32_t *reported,

@@ -31,6 +31,7 @@ static void stop(struct loop_item *item)
 		listener_end(&listener->end);
 	}
 	upstream_release(dns->node.upstream);
+	uv_close((uv_handle_t *)&dns->poller_handle, NULL);
 	loop_queue_close(&dns->queue);
 }
 
@@ -43,7 +44,28 @@ static void free_dns(struct dns *dns)
 	free(dns);
 }
 
-static int start(struct dns *dns)
+static void poller_ready(uv_poll_t *handle, int status, int events)
+{
+	(void)status;
+	(void)events;
+	poller_work(handle->data);
+}
+
+static int start_thread(struct dns *dns)
+{
+	int err = uv_poll_init(&dns->loop, &dns->poller_handle, dns->poller.fd);
+
+	if (err)
+		return err;
+	dns->poller_handle.data = &dns->poller;
+	uv_poll_start(&dns->poller_handle, UV_READABLE, poller_ready);
+	err = uv_thread_create(&dns->thread, run, dns);
+	if (err)
+		uv_close((uv_handle_t *)&dns->poller_handle, NULL);
+	return err;
+}
+
+static int start_loop(struct dns *dns)
 {
 	int err = uv_loop_init(&dns->loop);
 
@@ -51,13 +73,25 @@ static int start(struct dns *dns)
 		return err;
 	err = loop_queue_open(&dns->queue, &dns->loop);
 	if (!err) {
-		err = uv_thread_create(&dns->thread, run, dns);
+		err = start_thread(dns);
 		if (!err)
 			return 0;
 		loop_queue_close(&dns->queue);
 		uv_run(&dns->loop, UV_RUN_DEFAULT);
 	}
 	uv_loop_close(&dns->loop);
+	return err;
+}
+
+static int start(struct dns *dns)
+{
+	int err = poller_open(&dns->poller);
+
+	if (err)
+		return err;
+	err = start_loop(dns);
+	if (err)
+		poller_close(&dns->poller);
 	return err;
 }
 
@@ -132,6 +166,7 @@ void dns_close(struct dns *dns)
 	loop_queue_push(&dns->queue, &dns->stop);
 	uv_thread_join(&dns->thread);
 	uv_loop_close(&dns->loop);
+	poller_close(&dns->poller);
 	free_dns(dns);
 }
 

@@ -46,6 +46,8 @@ struct dns {
 
 	uv_thread_t thread;
 	uv_loop_t loop;
+	struct poller poller; /* of the lookups */
+	uv_poll_t poller_handle;
 	struct cache *cache;
 	struct node_servers node;
 	uint64_t upstreams; /* that there have been */

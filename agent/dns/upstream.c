@@ -9,6 +9,8 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "dataplane/clock.h"
+
 /* -- lists --------------------------------------------------------------------------------- */
 void upstream_list_read(const char *const *texts, struct upstream_list *out)
 {
@@ -112,7 +114,7 @@ void upstream_server_failed(struct upstream_server *server, int cause)
 	if (!server->is_down)
 		report(server, "is asked last until it answers: ", strerror(-cause));
 	server->is_down = true;
-	server->down_ms = uv_now(server->upstream->loop);
+	server->down_ms = dp_now_ms();
 }
 
 static void probe_done(void *context, const uint8_t *answer, size_t size)
@@ -133,16 +135,16 @@ static void probe(struct upstream_server *server, const struct dns_question *que
 
 	end_probe(server);
 	server->probed = *question;
-	server->down_ms = uv_now(server->upstream->loop);
+	server->down_ms = dp_now_ms();
 	/* If this fails, the server stays down. */
-	(void)exchange_open(server->upstream->loop, &server->probed, &options, &server->probe);
+	(void)exchange_open(server->upstream->poller, &server->probed, &options, &server->probe);
 }
 
 void upstream_order(struct upstream *upstream, const struct dns_question *question,
 		    struct upstream_server *order[UPSTREAM_SERVERS_MAX])
 {
 	struct upstream_server *last[UPSTREAM_SERVERS_MAX];
-	const uint64_t now = uv_now(upstream->loop);
+	const uint64_t now = dp_now_ms();
 	unsigned int up = 0, down = 0;
 
 	for (unsigned int i = 0; i < upstream->list.count; i++) {

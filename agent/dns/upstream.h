@@ -8,8 +8,6 @@
  * server resolves thus counts against none. A server that is down is asked last, and is probed with
  * a copy of a query for which no task waits. Its first answer restores its place.
  */
-#include <uv.h>
-
 #include "agent/dns/exchange.h"
 
 enum {
@@ -37,15 +35,16 @@ struct upstream_server {
 	const struct server_address *address;
 	int namespace_;    /* -1: the thread's */
 	uint64_t answers;  /* so far */
-	uint64_t down_ms;  /* when it went down or was last probed, by the loop's clock */
+	uint64_t down_ms;  /* when it went down or was last probed, by dp_now_ms */
 	uint64_t plain_until_ms;
 	bool is_down;
+	bool knows_edns; /* its last answer to a query with EDNS had it too */
 	struct exchange *probe;
 	struct dns_question probed;
 };
 
 struct upstream {
-	uv_loop_t *loop;
+	struct poller *poller;
 	struct upstream_log log;
 	uint64_t id; /* unique; the cache keeps answers apart by it */
 	unsigned int references;
@@ -55,7 +54,7 @@ struct upstream {
 	struct upstream_server servers[UPSTREAM_SERVERS_MAX];
 };
 
-/* Takes loop, log, id, list and inside from *options. task_socket: any socket in the task's
+/* Takes poller, log, id, list and inside from *options. task_socket: any socket in the task's
  * namespace, if inside is not 0. The caller has one reference. NULL: no memory or descriptor. */
 struct upstream *upstream_open(const struct upstream *options, int task_socket);
 struct upstream *upstream_keep(struct upstream *upstream);

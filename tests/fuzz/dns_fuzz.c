@@ -155,6 +155,8 @@ static void try_answer(const uint8_t *answer, size_t size, size_t room)
 	ns_msg parsed;
 	size_t length;
 
+	(void)dns_answer_summary(answer, size);
+	need(dns_cursor_open(&(struct dns_cursor){0}, answer, size) == !ns_initparse(answer, (int)size, &parsed));
 	memcpy(asked, answer, size);
 	if (size > 2)
 		asked[2] &= 7;

@@ -21,8 +21,8 @@ FLOORS = """
     agent/worker agent/static agent/show
     agent/metrics
     agent/container agent/mesh
-    agent/log agent/dns agent/checks agent/resolver
-    agent/oci
+    agent/log agent/checks agent/resolver
+    agent/oci agent/dns
     agent/image agent/network
     dataplane
     bpf
