@@ -21,8 +21,8 @@ BALANCER = "sbin/fairlead-balancer"
 PROGRAMS = {BALANCER: "libexec/fairlead-balancer", "sbin/fairleadd": "libexec/fairlead", "bin/fairlead": "libexec/fairlead"}
 UNITS = "lib/systemd/system"
 DATA = ("libexec/fairlead", "share/fairlead", "share/doc/fairlead", "share/man", "share/bash-completion")
-# ldd does not see these: Fairlead loads the first three by dlopen, and glibc the others.
-LOADED_LATER = ("libcurl.so.4", "libmd.so.0", "libresolv.so.2", "libgcc_s.so.1", "libnss_compat.so.2")
+# ldd does not see these: Fairlead loads the first two by dlopen, and glibc the others.
+LOADED_LATER = ("libcurl.so.4", "libmd.so.0", "libgcc_s.so.1", "libnss_compat.so.2")
 GZIP_LEVEL = 6
 
 

@@ -1,4 +1,5 @@
 # Servers by their names in DNS.
-resolver_deps = [base_dep, library_dep]
+resolver_deps = [base_dep, dns_client_dep, library_dep]
 resolver_dep = declare_dependency(dependencies: resolver_deps,
-  link_with: static_library('resolver', 'lookup.c', 'resolver.c', dependencies: resolver_deps))
+  link_with: static_library('resolver', 'hosts.c', 'lookup.c', 'name.c', 'questions.c', 'records.c', 'resolver.c', 'servers.c',
+    'settings.c', dependencies: resolver_deps))

@@ -2,130 +2,174 @@
 #include "agent/resolver/resolver.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <pthread.h>
 
 #include "agent/resolver/lookup.h"
+#include "agent/resolver/servers.h"
 #include "control/base/cleanup.h"
 #include "dataplane/clock.h"
-#include "dataplane/library/rules.h"
 #include "dataplane/library/run_file.h"
-#include "lbtables/array.h"
 
-enum { INTERVAL_MS = 5000, FIRST_ANSWER_MS = 2000, MISSES_MAX = 3, THREADS_MAX = 32 };
-
-struct name {
-	struct name_answer known; /* its records are sorted */
-	uint64_t due_ms;          /* UINT64_MAX: a thread is looking it up */
-	uint64_t pending_ms;
-	bool is_wanted;
+enum {
+	INTERVAL_MS = 4000, /* leaves 3 of the promised 7 s for a name server that fails, and for new targets */
+	FIRST_ANSWER_MS = 2000,
+	HOLD_MS = 1500,        /* a change waits so long for the addresses of its new targets, to take effect in one step */
+	QUESTIONS_PER_MS = 20, /* a review reads all answers, so it waits longer for more news when they are many */
 };
 
 struct resolver {
 	const char *run_dir;
 	void (*log)(void *context, const char *line);
 	void *context;
-	struct name *names;
-	size_t count, next;
-	int sockets[2]; /* a thread sends its answer to the first */
-	unsigned int threads;
+	struct name_list names;
+	struct name_settings settings;
+	struct questions questions;
+	struct poller poller;
+	struct poller_timer round, review;
+	bool has_changed; /* within resolver_work */
 };
-
-struct lookup {
-	struct name_answer answer;
-	int socket;
-};
-
-static struct name *find(const struct resolver *r, const char *name, bool prefers_ipv6)
-{
-	for (size_t i = 0; i < r->count; i++)
-		if (r->names[i].known.prefers_ipv6 == prefers_ipv6 && !strcmp(r->names[i].known.name, name))
-			return &r->names[i];
-	return NULL;
-}
-
-static struct name *add(struct resolver *r, const char *name, bool prefers_ipv6, uint64_t pending_ms)
-{
-	if (!ARRAY_ROOM(r->names, r->count))
-		return NULL;
-	r->names[r->count] = (struct name){.known.prefers_ipv6 = prefers_ipv6, .pending_ms = pending_ms};
-	snprintf(r->names[r->count].known.name, HOST_SIZE, "%s", name);
-	return &r->names[r->count++];
-}
-
-static void print_names(FILE *file, const void *context)
-{
-	const struct resolver *r = context;
-
-	for (size_t i = 0; i < r->count; i++) {
-		const struct name_answer *a = &r->names[i].known;
-
-		fprintf(file, "name %s %s %s\n", a->name, a->prefers_ipv6 ? "ipv6" : "ipv4", a->error ? "fails" : "resolves");
-		for (size_t j = 0; j < a->count; j++)
-			fprintf(file, "%s %u %u %u\n", ip_address_text(a->records[j].address).text, a->records[j].port,
-				a->records[j].weight, a->records[j].priority);
-	}
-}
 
 static void save(const struct resolver *r)
 {
 	struct error error;
 
-	if (r->run_dir && run_file_write(r->run_dir, RESOLVER_FILE, print_names, r, &error))
+	if (!r->run_dir)
+		return;
+	if (run_file_write(r->run_dir, RESOLVER_FILE, name_list_print, &r->names, &error))
 		r->log(r->context, error.message);
 }
 
 /* False: the folder has no such file. */
-static bool load(struct resolver *r, const char *folder)
+static bool load(struct name_list *names, const char *folder)
 {
 	AUTO_FILE FILE *file = folder ? run_file_open(folder, RESOLVER_FILE) : NULL;
-	char words[4][HOST_SIZE];
-	struct name *last = NULL;
 
-	while (file && fscanf(file, "%254s %254s %254s %254s", words[0], words[1], words[2], words[3]) == 4) {
-		struct name_record record = {.port = (uint16_t)strtoul(words[1], NULL, 10),
-					     .weight = (uint16_t)strtoul(words[2], NULL, 10),
-					     .priority = (uint16_t)strtoul(words[3], NULL, 10)};
-
-		if (!strcmp(words[0], "name") && (last = add(r, words[1], !strcmp(words[2], "ipv6"), 0)))
-			last->known.error = strcmp(words[3], "fails") ? NULL : "";
-		else if (last && ip_address_parse(words[0], &record.address) && ARRAY_ROOM(last->known.records, last->known.count))
-			last->known.records[last->known.count++] = record;
-	}
+	if (file)
+		name_list_read(file, names);
 	return file;
 }
 
-/* Answers from before a boot may be months old. They count only if DNS fails, and the first answer replaces them. */
+/* Answers from before a boot may be months old, so they count only if DNS fails. */
 static void load_saved(struct resolver *r, const char *state_dir)
 {
-	if (!load(r, state_dir))
+	if (!load(&r->names, state_dir))
 		return;
-	for (size_t i = 0; i < r->count; i++) {
-		struct name *n = &r->names[i];
-
-		n->pending_ms = dp_now_ms() + FIRST_ANSWER_MS;
-		for (size_t j = 0; j < n->known.count; j++)
-			n->known.records[j].misses = MISSES_MAX - 1;
-	}
+	for (size_t i = 0; i < r->names.count; i++)
+		r->names.all[i].is_pending = true;
 	save(r);
-}
-
-static void free_names(struct resolver *r)
-{
-	for (size_t i = 0; i < r->count; i++)
-		free(r->names[i].known.records);
-	free(r->names);
 }
 
 void resolver_read_file(const char *run_dir, void (*each)(void *context, const char *name, bool prefers_ipv6, bool fails),
 			void *context)
 {
-	struct resolver r = {.run_dir = run_dir};
+	struct name_list names = {0};
 
-	load(&r, run_dir);
-	for (size_t i = 0; i < r.count; i++)
-		each(context, r.names[i].known.name, r.names[i].known.prefers_ipv6, r.names[i].known.error);
-	free_names(&r);
+	load(&names, run_dir);
+	for (size_t i = 0; i < names.count; i++)
+		each(context, names.all[i].text, names.all[i].prefers_ipv6, names.all[i].fault != NAME_RESOLVES);
+	name_list_clear(&names);
+}
+
+static void log_finding(const struct resolver *r, const struct name *name, const struct finding *found)
+{
+	struct error line;
+
+	switch (found->fault) {
+	case NAME_UNANSWERED:
+		error_set(&line, 0, "cannot resolve %s: no name server answers for %s; its %zu servers stay", name->text,
+			  found->unanswered, found->records.count);
+		break;
+	case NAME_ABSENT:
+		error_set(&line, 0, "cannot resolve %s: %s has no address, so it stands for no server", name->text,
+			  *found->full ? found->full : "it");
+		break;
+	case NAME_OTHER_FAMILY:
+		error_set(&line, 0, "cannot resolve %s: it has lost its %s records; services that need them keep their servers",
+			  name->text, name->prefers_ipv6 ? "AAAA" : "A");
+		break;
+	default:
+		error_set(&line, 0, "%s stands for %zu servers", name->text, found->records.count);
+	}
+	r->log(r->context, line.message);
+}
+
+/* Whether the name still waits for the rest of its answer. */
+static bool holds(struct resolver *r, struct name *name, const struct finding *found)
+{
+	const uint64_t now_ms = dp_now_ms();
+
+	if (!found->is_partial) {
+		name->hold_ms = 0;
+		return false;
+	}
+	if (!name->hold_ms)
+		name->hold_ms = now_ms + (name->is_pending ? FIRST_ANSWER_MS : HOLD_MS);
+	if (name->hold_ms <= now_ms)
+		return false;
+	poller_timer_start(&r->poller, &r->review, name->hold_ms);
+	return true;
+}
+
+static void adopt(struct resolver *r, struct name *name, struct finding *found)
+{
+	const bool has_same_state = found->fault == name->fault && !strcmp(found->full, name->full);
+
+	r->has_changed |= name->is_pending;
+	name->is_pending = false;
+	if (found->records.texts.failed || found->targets.texts.failed)
+		return;
+	if (has_same_state && records_equal(&found->records, &name->records) && records_equal(&found->targets, &name->targets))
+		return;
+	log_finding(r, name, found);
+	name_clear_records(name);
+	name->records = found->records;
+	name->targets = found->targets;
+	name->fault = found->fault;
+	memcpy(name->full, found->full, HOST_SIZE);
+	*found = (struct finding){0};
+	r->has_changed = true;
+}
+
+static void review_names(void *context)
+{
+	struct resolver *r = context;
+
+	name_settings_refresh(&r->settings);
+	questions_set_servers(&r->questions, &r->settings.servers);
+	r->questions.has_news = false;
+	for (size_t i = 0; i < r->names.count; i++) {
+		struct name *name = &r->names.all[i];
+		struct finding found;
+
+		name_look_up(name, &r->settings, &r->questions, &found);
+		if (!holds(r, name, &found))
+			adopt(r, name, &found);
+		finding_clear(&found);
+	}
+	questions_sweep(&r->questions);
+}
+
+/* Reviews the names now, for the sake of new ones and of changed files, and keeps the rounds going. */
+static void start_timers(struct resolver *r)
+{
+	poller_timer_start(&r->poller, &r->review, dp_now_ms());
+	poller_timer_start(&r->poller, &r->round, dp_now_ms() + INTERVAL_MS);
+}
+
+static void begin_round(void *context)
+{
+	struct resolver *r = context;
+
+	start_timers(r);
+	questions_ask_again(&r->questions);
+}
+
+static void rest(struct resolver *r)
+{
+	poller_timer_stop(&r->round);
+	poller_timer_stop(&r->review);
+	questions_clear(&r->questions);
+	r->questions.has_news = false;
+	name_settings_clear(&r->settings);
 }
 
 struct resolver *resolver_open(const char *run_dir, const char *state_dir, void (*log)(void *context, const char *line),
@@ -136,229 +180,103 @@ struct resolver *resolver_open(const char *run_dir, const char *state_dir, void 
 	if (!r)
 		return NULL;
 	*r = (struct resolver){.run_dir = run_dir, .log = log, .context = context};
-	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, r->sockets))
+	if (poller_open(&r->poller))
 		return NULL;
-	if (!load(r, run_dir))
+	questions_init(&r->questions, &r->poller);
+	poller_timer_init(&r->round, begin_round, r);
+	poller_timer_init(&r->review, review_names, r);
+	if (!load(&r->names, run_dir))
 		load_saved(r, state_dir);
 	return steal_ptr(&r);
-}
-
-static bool receive(const struct resolver *r, struct name_answer *answer)
-{
-	return recv(r->sockets[0], answer, sizeof(*answer), MSG_DONTWAIT) == sizeof(*answer);
 }
 
 void resolver_close(struct resolver *r)
 {
 	if (!r)
 		return;
-	shutdown(r->sockets[0], SHUT_RD);
-	for (struct name_answer answer; receive(r, &answer);)
-		free(answer.records);
-	close(r->sockets[0]);
-	close(r->sockets[1]);
-	free_names(r);
+	rest(r);
+	poller_close(&r->poller);
+	name_list_clear(&r->names);
 	free(r);
 }
 
-/* A lookup cannot be cancelled, so its thread shares nothing with the resolver, and may outlive it. */
-static void *look_up(void *context)
+static int want_names(struct resolver *r, const struct mesh *mesh, const struct static_service *s)
 {
-	AUTO_FREE struct lookup *lookup = context;
+	for (uint32_t i = 0; i < s->named_count; i++) {
+		const bool ipv6 = named_prefers_ipv6(mesh, s);
+		struct name *name = name_list_find(&r->names, s->named[i].name, ipv6);
 
-	name_look_up(&lookup->answer);
-	if (send(lookup->socket, &lookup->answer, sizeof(lookup->answer), MSG_NOSIGNAL) < 0)
-		free(lookup->answer.records);
-	close(lookup->socket);
-	return NULL;
-}
-
-/* In turn, so that names that time out cannot keep all threads. */
-static void start_lookups(struct resolver *r)
-{
-	for (size_t left = r->count; left && r->threads < THREADS_MAX; left--) {
-		struct name *n = &r->names[r->next++ % r->count];
-		struct lookup *lookup = n->is_wanted && n->due_ms <= dp_now_ms() ? malloc(sizeof(*lookup)) : NULL;
-		pthread_t thread;
-
-		if (!lookup)
-			continue;
-		*lookup = (struct lookup){.answer.prefers_ipv6 = n->known.prefers_ipv6,
-					  .socket = fcntl(r->sockets[1], F_DUPFD_CLOEXEC, 0)};
-		memcpy(lookup->answer.name, n->known.name, HOST_SIZE);
-		if (lookup->socket < 0 || pthread_create(&thread, NULL, look_up, lookup)) {
-			cleanup_fd(&lookup->socket);
-			free(lookup);
-			return;
+		if (!name) {
+			name = name_list_add(&r->names, s->named[i].name, ipv6);
+			if (!name)
+				return -ENOMEM;
+			name->is_pending = true;
 		}
-		pthread_detach(thread);
-		r->threads++;
-		n->due_ms = UINT64_MAX;
+		name->is_wanted = true;
+		name->needs_family |= named_needs_family(s, &s->named[i]);
 	}
+	return 0;
 }
 
-static bool prefers_ipv6(const struct mesh *mesh, const struct static_service *s)
+static void drop_unwanted(struct resolver *r)
 {
-	return s->source_count ? ip_address_is6(*s->sources) : balancing_families(&s->balancing, mesh->families) == BALANCING_IPV6;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < r->names.count; i++)
+		if (r->names.all[i].is_wanted)
+			r->names.all[kept++] = r->names.all[i];
+		else
+			name_clear_records(&r->names.all[i]);
+	if (kept == r->names.count)
+		return;
+	r->names.count = kept;
+	save(r);
 }
 
 int resolver_set(struct resolver *r, const struct mesh *mesh, bool drops_others)
 {
-	size_t kept = 0;
+	int err = 0;
 
-	for (size_t i = 0; drops_others && i < r->count; i++)
-		r->names[i].is_wanted = false;
-	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		for (uint32_t i = 0; i < s->named_count; i++) {
-			const bool ipv6 = prefers_ipv6(mesh, s);
-			struct name *n =
-			    find(r, s->named[i].name, ipv6) ?: add(r, s->named[i].name, ipv6, dp_now_ms() + FIRST_ANSWER_MS);
-
-			if (!n)
-				return -ENOMEM;
-			n->is_wanted = true;
-		}
+	for (size_t i = 0; drops_others && i < r->names.count; i++) {
+		r->names.all[i].is_wanted = false;
+		r->names.all[i].needs_family = false;
 	}
-	for (size_t i = 0; i < r->count; i++)
-		if (r->names[i].is_wanted)
-			r->names[kept++] = r->names[i];
-		else
-			free(r->names[i].known.records);
-	if (kept != r->count) {
-		r->count = kept;
-		save(r);
-	}
-	start_lookups(r);
-	return 0;
+	for (uint32_t i = 0; !err && i < mesh->service_count; i++)
+		err = want_names(r, mesh, &mesh->services[i]);
+	if (!err)
+		drop_unwanted(r);
+	if (r->names.count)
+		start_timers(r);
+	else
+		rest(r);
+	return err;
 }
 
 bool resolver_is_pending(const struct resolver *r)
 {
-	for (size_t i = 0; i < r->count; i++)
-		if (r->names[i].pending_ms > dp_now_ms())
+	for (size_t i = 0; i < r->names.count; i++)
+		if (r->names.all[i].is_pending && r->names.all[i].is_wanted)
 			return true;
 	return false;
 }
 
 int resolver_fd(const struct resolver *r)
 {
-	return r->sockets[0];
-}
-
-static int compare_records(const void *a, const void *b)
-{
-	const struct name_record *x = a, *y = b;
-
-	return ip_address_compare(x->address, y->address) ?: x->port - y->port;
-}
-
-/* A name server may answer with a changing part of the addresses, so each stays for a few answers. True: they have changed. */
-static bool merge(struct name_answer *known, const struct name_answer *answer)
-{
-	bool changed = false;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < known->count; i++)
-		known->records[i].misses++;
-	for (const struct name_record *now = answer->records; now < answer->records + answer->count; now++) {
-		size_t i = 0;
-
-		while (i < known->count && compare_records(&known->records[i], now))
-			i++;
-		if (i < known->count ? !known->records[i].misses : !ARRAY_ROOM(known->records, known->count))
-			continue;
-		changed |=
-		    i == known->count || known->records[i].weight != now->weight || known->records[i].priority != now->priority;
-		known->count += i == known->count;
-		known->records[i] = *now;
-	}
-	for (size_t i = 0; i < known->count; i++)
-		if (known->records[i].misses < MISSES_MAX)
-			known->records[kept++] = known->records[i];
-	changed |= kept != known->count;
-	known->count = kept;
-	if (kept)
-		qsort(known->records, kept, sizeof(*known->records), compare_records);
-	return changed;
+	return r->poller.fd;
 }
 
 bool resolver_work(struct resolver *r)
 {
-	bool changed = false;
-
-	for (struct name_answer answer; receive(r, &answer); free(answer.records)) {
-		struct name *n = find(r, answer.name, answer.prefers_ipv6);
-		struct error line;
-
-		r->threads--;
-		if (!n)
-			continue;
-		n->due_ms = dp_now_ms() + INTERVAL_MS;
-		n->pending_ms = 0;
-		if ((answer.error || !merge(&n->known, &answer)) && answer.error == n->known.error)
-			continue;
-		n->known.error = answer.error;
-		if (answer.error)
-			error_set(&line, 0, "cannot resolve %s: %s; its %zu servers stay", answer.name, answer.error,
-				  n->known.count);
-		else
-			error_set(&line, 0, "%s stands for %zu servers", answer.name, n->known.count);
-		r->log(r->context, line.message);
-		changed = true;
-	}
-	if (changed)
+	r->has_changed = false;
+	poller_work(&r->poller);
+	if (r->questions.has_news)
+		poller_timer_start(&r->poller, &r->review, dp_now_ms() + r->questions.all.count / QUESTIONS_PER_MS);
+	if (r->has_changed)
 		save(r);
-	start_lookups(r);
-	return changed;
+	return r->has_changed;
 }
 
-static void add_servers(const struct fit *fit, struct static_service *s, const struct static_backend *entry,
-			const struct name_answer *a)
+void resolver_expand(const struct resolver *r, const struct fit *fit, struct static_service *service)
 {
-	uint16_t best = UINT16_MAX;
-	struct error warning;
-
-	if (!array_resize((void *)&s->backends, s->backend_count + a->count, sizeof(*s->backends)))
-		return;
-	for (size_t i = 0; i < a->count; i++)
-		best = a->records[i].priority < best ? a->records[i].priority : best;
-	for (const struct name_record *record = a->records; record < a->records + a->count; record++) {
-		const uint32_t weight = (uint32_t)entry->file_weight * (record->weight ?: 1);
-		struct static_backend *b = &s->backends[s->backend_count];
-		const char *fault;
-
-		*b = *entry;
-		b->address = record->address;
-		b->port = record->port ?: b->port;
-		b->weight = b->file_weight = weight < LB_WEIGHT_MAX ? (uint16_t)weight : LB_WEIGHT_MAX;
-		b->state = b->file_state;
-		b->backup |= record->priority > best;
-		fault = mesh_resolved_fault(fit->mesh, s, s->backend_count);
-		s->backend_count += !fault;
-		if (fault && *fault &&
-		    error_set(&warning, -EINVAL, "service %s: server %s is left out: %s", s->name,
-			      ip_endpoint_text(b->address, b->port).text, fault))
-			fit->warn(fit->context, &warning);
-	}
-}
-
-void resolver_expand(const struct resolver *r, const struct fit *fit, struct static_service *s)
-{
-	struct error warning;
-	uint32_t listed;
-
-	while (s->backend_count && s->backends[s->backend_count - 1].name)
-		s->backend_count--;
-	listed = s->backend_count;
-	for (uint32_t i = 0; i < s->named_count; i++) {
-		const struct name *n = find(r, s->named[i].name, prefers_ipv6(fit->mesh, s));
-
-		if (n && n->known.count)
-			add_servers(fit, s, &s->named[i], &n->known);
-		else if (error_set(&warning, -ENOENT, "service %s: %s does not resolve, so it stands for no server yet", s->name,
-				   s->named[i].name))
-			fit->warn(fit->context, &warning);
-	}
-	if (s->backend_count > listed)
-		fit_remove_servers(fit, s, listed);
+	named_expand(&r->names, fit, service);
 }

@@ -20,7 +20,7 @@ int resolver_set(struct resolver *resolver, const struct mesh *mesh, bool drops_
 bool resolver_is_pending(const struct resolver *resolver);
 
 int resolver_fd(const struct resolver *resolver);
-/* When that is readable, and once a second. True: a name has other addresses, or its first result. */
+/* When that is readable; more calls do no harm. True: a name has changed, or is no longer pending. */
 bool resolver_work(struct resolver *resolver);
 
 /* Replaces the service's servers that have come of names. Those that the rules or the machine refuse are left out, with a warning. */

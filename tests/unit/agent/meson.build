@@ -32,6 +32,7 @@ if cmocka_dep.found()
   endforeach
   subdir('container')
   subdir('dns')
+  subdir('resolver')
   foreach name : ['reference', 'platform', 'manifest', 'layer']
     test(name, executable('test_' + name, 'image' / name + '_test.c', dependencies: [image_dep, unit_deps]))
   endforeach
