@@ -121,6 +121,7 @@ static void not_started(struct container *container, const char *words)
 static void start_over(struct loop_item *item)
 {
 	struct container *container = (struct container *)item;
+	bool is_gone;
 
 	container->words[container->words_length] = '\0';
 	if (!strncmp(container->words, "failed\n", 7)) {
@@ -132,17 +133,15 @@ static void start_over(struct loop_item *item)
 		not_started(container, "the monitor died");
 		return;
 	}
-	if (container_watch(container) < 0) {
-		/* It has come and gone already: both ends are told, in order. */
-		container_finish(container, 0, NULL);
-		container_ended(container);
-		container_tell(container, CONTAINER_EVENT_STARTED);
-		container_tell(container, CONTAINER_EVENT_EXITED);
-		return;
-	}
+	is_gone = container_watch(container) < 0;
 	container_begin_running(container);
 	container_finish(container, 0, NULL);
 	container_tell(container, CONTAINER_EVENT_STARTED);
+	/* Only now: a listener that saw the end at the start's event would count it twice. */
+	if (is_gone) {
+		container_ended(container);
+		container_tell(container, CONTAINER_EVENT_EXITED);
+	}
 }
 
 static void status_closed(uv_handle_t *handle)

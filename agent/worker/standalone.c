@@ -124,12 +124,12 @@ void standalone_tell(struct task *task, int rc, const struct error *error)
 		done(task->done_context, rc, error);
 }
 
-static void restart_later(struct task *task, bool soon, bool counts);
+static void restart_later(struct task *task, bool soon, unsigned int restarts);
 
 /* After a failed start that nobody waits for. Its cause may pass: a late uplink, a busy port. */
 static void retry(struct task *task, bool after_restart)
 {
-	const Fl__OwnContainer *own = task->order->own;
+	Fl__OwnContainer *own = task->order->own;
 	/* Only the container's own failures use up the restarts of on-failure:N. The first always
 	 * counts, because the count tells the next daemon that the policy has taken over. */
 	const bool counts =
@@ -139,7 +139,8 @@ static void retry(struct task *task, bool after_restart)
 	before.restarts -= !counts;
 	if (task->worker->ends || !standalone_restarts(&before, 1, after_restart))
 		return;
-	restart_later(task, false, counts);
+	own->restarts += counts;
+	restart_later(task, false, own->restarts);
 	keep(task);
 }
 
@@ -226,11 +227,18 @@ int worker_standalone_start(struct worker *worker, const struct container *conta
 	return 0;
 }
 
+/* A restart is shown at once, but stored only after its pause: a daemon that starts meanwhile finds the same end, and counts it. */
+static void count_restart(struct task *task)
+{
+	task->order->own->restarts = container_view(task->container).restarts;
+}
+
 /* It is due, or was just being made ready: then it stays so. */
 static void call_off(struct task *task)
 {
 	const enum container_state state = container_view(task->container).state;
 
+	count_restart(task);
 	container_set_restarts(task->container, false, task->order->own->restarts);
 	if (task->status.state > FL__TASK_STATE__RUNNING) {
 		uv_timer_stop(&task->timer);
@@ -282,10 +290,11 @@ static void restart_due(uv_timer_t *timer)
 
 	if (!task->container || task->removed || task->worker->ends || task->worker->closing)
 		return;
+	count_restart(task);
 	begin_again(task);
 }
 
-static void restart_later(struct task *task, bool soon, bool counts)
+static void restart_later(struct task *task, bool soon, unsigned int restarts)
 {
 	Fl__OwnContainer *own = task->order->own;
 
@@ -294,9 +303,8 @@ static void restart_later(struct task *task, bool soon, bool counts)
 	else if ((task->backoff_ms *= 2) > BACKOFF_MS_MAX)
 		task->backoff_ms = BACKOFF_MS_MAX;
 	own->has_restarts = true;
-	own->restarts += counts;
 	own->stopped = false; /* "always" overrides its user's stop after a reboot */
-	container_set_restarts(task->container, true, own->restarts);
+	container_set_restarts(task->container, true, restarts);
 	uv_timer_start(&task->timer, restart_due, task->backoff_ms, 0);
 }
 
@@ -319,7 +327,7 @@ void standalone_ended(struct task *task, bool after_restart)
 		task->stays = false;
 		return;
 	}
-	restart_later(task, ran_ns > RAN_S * NS_PER_S || after_restart, true);
+	restart_later(task, ran_ns > RAN_S * NS_PER_S || after_restart, own->restarts + 1);
 }
 
 /* -- after another agent ---------------------------------------------------------------------- */

@@ -7,6 +7,7 @@ docker run, with docker's own client: containers of one node, in no swarm and in
 """
 import json
 import pathlib
+import signal
 import subprocess
 import sys
 import time
@@ -212,6 +213,32 @@ class Run(unittest.TestCase):
         time.sleep(1)
         self.assertEqual(self.state("loop"), before)
         self.assertNotIn("restarting", before)
+
+    def test_runs_that_end_before_the_daemon_looks(self):
+        """As on a busy node. Each run waits at a gate, and passes it while the daemon is paused."""
+        engine, crun, gate = self.host.engine, self.host.folder / "gated-crun", self.host.folder / "gate"
+        crun.write_text(f'#!/bin/sh\ncase " $* " in *" run "*) touch {gate}; while [ -e {gate} ]; do sleep 0.01; done;; esac\nexec crun "$@"\n')
+        crun.chmod(0o755)
+        engine.stop()
+        self.addCleanup(engine.start)
+        self.addCleanup(setattr, engine, "arguments", engine.arguments)
+        self.addCleanup(engine.stop)
+        engine.start("--crun", crun)
+
+        def is_over():
+            if gate.exists():
+                engine.process.send_signal(signal.SIGSTOP)
+                try:
+                    gate.unlink()
+                    wait_for(lambda: not self.host.output("pgrep -f '[f]airlead-shim /' || true"), 30, "the monitor has ended")
+                finally:
+                    engine.process.send_signal(signal.SIGCONT)
+            return self.state("brief") == "exited 3 2"
+        self.docker("create", "--name", "brief", "--restart", "on-failure:2", "web:1", "sh", "-c", "echo said; exit 3")
+        start = engine.popen_docker("start", "brief", stdout=subprocess.DEVNULL)
+        wait_for(is_over, 60, "its restarts are used up")
+        self.assertEqual(start.wait(30), 0)
+        self.assertEqual(self.docker("logs", "brief").split(), ["said"] * 3)
 
     def test_restart_policies(self):
         self.docker("run", "-d", "--name", "fails", "--restart", "on-failure:2", "web:1", "sh", "-c", "exit 3")

@@ -301,6 +301,27 @@ static void test_failed_starts_use_up_on_failure(void **state)
 	assert_false(task->container->view.restarting);
 }
 
+/* The next daemon finds the same end again. */
+static void test_a_new_daemon_uses_up_no_restart(void **state)
+{
+	struct task *task;
+
+	(void)state;
+	bed.order.own.has_restarts_max = true;
+	bed.order.own.restarts_max = 2;
+	task = run("on-failure");
+	for (unsigned int restarts = 1; restarts <= 3; restarts++) {
+		bed_exit(task->container, 3);
+		uv_timer_stop(&task->timer);
+		standalone_adopt(task);
+		standalone_ended(task, true);
+		bed_forget();
+		bed_pass(1000);
+		assert_int_equal(bed_has("start c1"), restarts <= 2);
+	}
+	assert_int_equal(task->container->view.restarts, 2);
+}
+
 /* Its user has the error, and decides. */
 static void test_a_start_by_hand_is_not_repeated(void **state)
 {
@@ -402,6 +423,7 @@ int main(void)
 					   BED_TEST(test_restarted_however_late_the_mesh_is),
 					   BED_TEST(test_tries_go_on_after_a_reboot),
 					   BED_TEST(test_failed_starts_use_up_on_failure),
+					   BED_TEST(test_a_new_daemon_uses_up_no_restart),
 					   BED_TEST(test_a_start_by_hand_is_not_repeated),
 					   BED_TEST(test_a_reboot_ends_the_users_stop),
 					   BED_TEST(test_removed_while_it_is_started),
