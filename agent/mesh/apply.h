@@ -148,6 +148,11 @@ void mesh_apply_mark_ports(const struct mesh_apply *mesh, uint64_t *ports);
 /* How far connections through this node get to it. Where there is no data plane to wait for, or the
  * leader waits for the task to run before it leads anybody there, that is MESH_WAY_LED. */
 enum mesh_way mesh_apply_way(const struct mesh_apply *mesh, const char *task_id);
+/* Whether the data plane and the name server have a mesh that lists the task; its assignment comes earlier. True also for a task
+ * on no overlay network. */
+bool mesh_apply_has_names(const struct mesh_apply *mesh, const char *task_id);
+/* For a task that cannot wait for the data plane: calls options.overlay now, with all that this node knows. */
+void mesh_apply_hurry_names(struct mesh_apply *mesh);
 /* Before the signal that ends it: no new connections through this node from now on, whatever the
  * leader still says. It keeps those that it has. 0, and drained is called once that is in force;
  * -ENOENT: it has none. */

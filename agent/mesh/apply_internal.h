@@ -40,6 +40,7 @@ struct mesh_apply {
 	struct mesh_thread thread;
 	struct overlay_plan overlay;      /* made anew only after changes that concern it, because names may be many */
 	bool overlay_stale, overlay_told; /* told: the name server has it */
+	uint64_t hurried_changes;         /* `changes` at the last mesh_apply_hurry_names */
 	struct dp_plan plan;              /* of the thread while it is busy, and then: */
 	struct mesh_encryption encryption;
 	struct mesh_local *planned; /* the tasks as they were */

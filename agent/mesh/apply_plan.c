@@ -102,6 +102,26 @@ static void tell_overlay(struct mesh_apply *mesh)
 	mesh->overlay_told = true;
 }
 
+/* With a plan of its own, because the thread may be reading mesh->overlay. */
+void mesh_apply_hurry_names(struct mesh_apply *mesh)
+{
+	const struct mesh_self self = mesh_apply_self(mesh);
+	struct overlay_plan plan;
+
+	if (!mesh->overlay_stale) {
+		tell_overlay(mesh);
+		return;
+	}
+	if (!mesh->options.overlay || !self.node_id || mesh->hurried_changes == mesh->changes)
+		return;
+	if (overlay_plan_make(&mesh->state, &self, &plan))
+		return;
+	mesh->options.overlay(mesh->options.context, &plan.dp);
+	overlay_plan_free(&plan);
+	mesh->hurried_changes = mesh->changes;
+	mesh->overlay_told = true; /* the apply under way has older names */
+}
+
 static void follow_keys(struct mesh_apply *mesh)
 {
 	const struct dp_encryption_status before = mesh->keys;

@@ -34,6 +34,7 @@ static void begin_run(struct mesh_local *task)
 {
 	if (task->ended) {
 		task->way = MESH_WAY_NONE;
+		task->has_names = false;
 		task->ipv6 = (struct mesh_local6){0};
 		task->run++;
 	}
@@ -167,11 +168,43 @@ static void lead(struct mesh_local *copy, size_t count, const Fl__MeshBackend *b
 			copy[i].way = MESH_WAY_LED;
 }
 
+static bool any_lacks_names(const struct mesh_tasks *tasks)
+{
+	for (size_t i = 0; i < tasks->count; i++) {
+		const struct mesh_local *task = &tasks->items[i];
+
+		if (task->link_count && !task->ended && !task->has_names)
+			return true;
+	}
+	return false;
+}
+
+/* A mesh that lists a task also has its service, and all that are older. */
+static void plan_names(const struct mesh_tasks *copy, const struct mesh_state *state, const char *node_id)
+{
+	if (state->more || !any_lacks_names(copy))
+		return;
+	for (size_t s = 0; s < state->overlay.count; s++) {
+		const Fl__OverlayService *service = mesh_state_overlay(state, s);
+
+		for (size_t i = 0; i < service->n_tasks; i++) {
+			struct mesh_local *task;
+
+			if (strcmp(service->tasks[i]->node_id, node_id) != 0)
+				continue;
+			task = mesh_tasks_find(copy, service->tasks[i]->id);
+			if (task)
+				task->has_names = true;
+		}
+	}
+}
+
 void mesh_tasks_plan_ways(struct mesh_local *copy, size_t count, const struct mesh_state *state,
 			  const char *node_id)
 {
 	bool all_led = true;
 
+	plan_names(&(struct mesh_tasks){copy, count}, state, node_id);
 	for (size_t i = 0; i < count; i++) {
 		if (copy[i].way == MESH_WAY_NONE)
 			copy[i].way = MESH_WAY_HERE;
@@ -193,9 +226,10 @@ void mesh_tasks_take_ways(struct mesh_tasks *tasks, const struct mesh_local *cop
 	for (size_t i = 0; i < count; i++) {
 		struct mesh_local *task = mesh_tasks_find(tasks, copy[i].task_id);
 
-		if (task)
-			task->way = copy[i].way;
-		if (task && task->run == copy[i].run)
-			task->ipv6 = copy[i].ipv6;
+		if (!task || task->run != copy[i].run)
+			continue;
+		task->way = copy[i].way;
+		task->has_names = copy[i].has_names;
+		task->ipv6 = copy[i].ipv6;
 	}
 }

@@ -28,7 +28,7 @@ void mesh_tasks_clear(struct mesh_tasks *tasks);
 /* A list of its own, whose items point to the same: free() gives it back. NULL: no memory. */
 struct mesh_local *mesh_tasks_copy(const struct mesh_tasks *tasks);
 
-/* The way that each task in a copy has once the state is in force; and that it is. */
+/* The way and the names that each task in a copy has once the state is in force; and that it is. */
 void mesh_tasks_plan_ways(struct mesh_local *copy, size_t count, const struct mesh_state *state,
 			  const char *node_id);
 void mesh_tasks_take_ways(struct mesh_tasks *tasks, const struct mesh_local *copy, size_t count);

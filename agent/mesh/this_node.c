@@ -137,6 +137,15 @@ enum mesh_way mesh_apply_way(const struct mesh_apply *mesh, const char *task_id)
 	return task->way == MESH_WAY_HERE && !mesh->state.takes_starting ? MESH_WAY_LED : task->way;
 }
 
+bool mesh_apply_has_names(const struct mesh_apply *mesh, const char *task_id)
+{
+	const struct mesh_local *task = mesh_tasks_find(&mesh->tasks, task_id);
+
+	if (!mesh->options.ops || !task)
+		return true;
+	return !task->link_count || task->has_names;
+}
+
 int mesh_apply_drain_task(struct mesh_apply *mesh, const char *task_id)
 {
 	struct mesh_local *task = mesh_tasks_find(&mesh->tasks, task_id);

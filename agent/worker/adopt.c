@@ -124,6 +124,7 @@ static void adopt(struct task *task)
 	case CONTAINER_CREATED:
 		if (!task->belongings && !task->order->own)
 			task_status_fail(&task->status, "the node was restarted", clock_wall_ns());
+		adopt_names(task);
 		return;
 	case CONTAINER_STARTING: /* an event will tell */
 		task_status_set(&task->status, FL__TASK_STATE__STARTING, clock_wall_ns());

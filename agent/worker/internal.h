@@ -204,6 +204,8 @@ int task_publish(struct task *task, struct error *error);
  * may ask at once. Only for a while, where there is none to wait for. Or its user will ask for its ports as soon as it is
  * said to run (standalone.h). */
 bool task_awaits_networks(struct task *task);
+/* If that was in vain, the name server learns at least what this node knows. */
+void task_hurry_names(const struct task *task);
 /* That was in vain: nobody reaches its ports. */
 bool task_lacks_ports(const struct task *task, struct error *error);
 

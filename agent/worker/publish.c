@@ -18,6 +18,7 @@ enum {
 	PORT_FIRST = 32768, /* docker's, for ports that nobody named */
 	PORT_LAST = 60999,
 	JOINS_MS_MAX = 2000,
+	NAMES_MS_MAX = 10000, /* a busy node's verifier takes seconds */
 	PORTS_MS_MAX = 10000,
 };
 
@@ -360,18 +361,51 @@ static bool awaits_other_nodes(struct task *task)
 	return task->joins_ticket != 0;
 }
 
+/* Whether the leader's mesh lists the task, or is about to. A container of this node's own also starts without a leader. */
+static bool will_be_listed(const struct task *task)
+{
+	return task->announced || task->joins_ticket;
+}
+
+/*
+ *   it waits for                                at most       if the data plane has failed
+ *   its key, and the other nodes                JOINS_MS_MAX  the same
+ *   this node's names and virtual IPs           NAMES_MS_MAX  JOINS_MS_MAX
+ *   the ports of a container of the node's own  PORTS_MS_MAX  the same
+ */
 bool task_awaits_networks(struct task *task)
 {
+	const struct mesh_apply *mesh = task->worker->mesh;
 	const uint64_t waited_ms = uv_now(task->worker->options.loop) - task->joins_since;
+	bool awaits_others, lacks_way;
 
 	if (!task->joins_since)
 		return false;
-	if (waited_ms < JOINS_MS_MAX && (task_awaits_key(task) || awaits_other_nodes(task)))
+	awaits_others = task_awaits_key(task) || awaits_other_nodes(task);
+	if (awaits_others && waited_ms < JOINS_MS_MAX)
 		return true;
 	if (awaits_ports(task) && task->worker->lacks_uplink)
 		return false;
-	return mesh_apply_way(task->worker->mesh, task->order->id) == MESH_WAY_NONE &&
-	       waited_ms < (awaits_ports(task) ? PORTS_MS_MAX : JOINS_MS_MAX);
+	lacks_way = mesh_apply_way(mesh, task->order->id) == MESH_WAY_NONE;
+	if (lacks_way && awaits_ports(task))
+		return waited_ms < PORTS_MS_MAX;
+	if (waited_ms >= (*mesh_apply_problem(mesh) ? JOINS_MS_MAX : NAMES_MS_MAX))
+		return false;
+	if (lacks_way)
+		return true;
+	return will_be_listed(task) && !mesh_apply_has_names(mesh, task->order->id);
+}
+
+void task_hurry_names(const struct task *task)
+{
+	struct mesh_apply *mesh = task->worker->mesh;
+
+	if (!task->joins_since || mesh_apply_has_names(mesh, task->order->id))
+		return;
+	mesh_apply_hurry_names(mesh);
+	if (will_be_listed(task))
+		worker_say(task->worker, "task %s starts before this node's routing mesh is ready for it; see `docker info`",
+			   task->order->id);
 }
 
 bool task_lacks_ports(const struct task *task, struct error *error)

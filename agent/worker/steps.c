@@ -247,6 +247,8 @@ static void start_task(struct task *task)
 	}
 	if (!rc && (task_lacks_ports(task, &error) || task_lacks_key(task, &error)))
 		rc = error.code;
+	if (!rc)
+		task_hurry_names(task);
 	if (!rc && (rc = container_start(task->container, started, task)) < 0)
 		error_set(&error, rc, "starting container failed: %s", strerror(-rc));
 	if (rc < 0)

@@ -20,6 +20,12 @@ test "$(grep ^TcpExt /proc/net/netstat | tail -n 1 | cut -d ' ' -f "$column")" =
 
 class StartTest(Swarm):
     @classmethod
+    def prepare(cls):
+        host = cls.lab.hosts[2]
+        cls.hold = host.folder / "hold"
+        host.engine.environment = {"LD_PRELOAD": str(cls.lab.tools / "held_threads.so"), "LAB_HOLD": str(cls.hold)}
+
+    @classmethod
     def setUpClass(cls):
         super().setUpClass()
         for host in cls.lab.hosts[1:]:
@@ -76,6 +82,23 @@ class StartTest(Swarm):
         self.host.docker("create", "--name=box", "--network=app", "web:1", "sh", "-c", ASK_ONCE)
         self.addCleanup(self.host.docker, "rm", "-f", "box")
         self.assertRegex(self.host.docker("start", "-a", "box"), "^db ")
+
+    def test_first_query_while_the_data_plane_hangs(self):
+        self.host.docker("run", "--rm", "--network=app", "web:1", "true")  # starts the name server's thread
+        self.hold.touch()
+        self.addCleanup(self.hold.unlink)
+        self.create("fresh", "--restart-condition=none", "web:1", "dig", "+short", "+tries=1", "fresh")
+        container = wait_for(lambda: self.host.docker("ps", "-aq", "-f", "name=fresh", "-f", "status=exited"), 60, "it has asked")
+        [vip] = self.manager.engine.get("/services/fresh")["Endpoint"]["VirtualIPs"]
+        self.assertEqual(self.host.docker("logs", container), vip["Addr"].split("/")[0])
+
+    def test_first_query_of_what_an_earlier_daemon_prepared(self):
+        self.host.docker("create", "--name=early", "--network=app", "web:1", "dig", "+short", "+tries=1", "db")
+        self.addCleanup(self.host.docker, "rm", "-f", "early")
+        self.host.engine.stop()
+        self.host.engine.start()
+        [vip] = self.manager.engine.get("/services/db")["Endpoint"]["VirtualIPs"]
+        self.assertEqual(self.host.docker("start", "-a", "early", check=False), vip["Addr"].split("/")[0])
 
 
 if __name__ == "__main__":

@@ -13,7 +13,7 @@ ROOT = HERE.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
 INSTALLED = os.environ.get("FAIRLEAD_INSTALLED")  # the programs' folders, set by an installed fairlead-bench
 PROGRAMS = ("hold.c", "udpecho.c", "flows.c", "lineserver.c")
-PRELOADED = ("clock.c", "late.c", "loop_watch.c", "refuse.c", "stumble.c", "wireguard.c")
+PRELOADED = ("clock.c", "held_threads.c", "late.c", "loop_watch.c", "refuse.c", "stumble.c", "wireguard.c")
 LATE = os.environ.get("LAB_LATE") == "1"  # daemons and servers: late.c
 NGINX = pathlib.Path("/usr/sbin/nginx")
 BUSYBOX = pathlib.Path("/bin/busybox")

@@ -131,6 +131,7 @@ if cmocka_dep.found()
       'forwarding_set_outside', 'forwarding_watch', 'getrandom', 'image_job_cancel', 'image_jobs_pull',
       'image_jobs_refresh', 'image_store_inspect', 'mesh_apply_current', 'mesh_apply_drain_task', 'mesh_apply_encryption',
       'mesh_apply_disable_ipv6', 'mesh_apply_name_task', 'mesh_apply_failing_tasks', 'mesh_apply_families',
+      'mesh_apply_has_names', 'mesh_apply_hurry_names',
       'mesh_apply_join', 'mesh_apply_mark_ports', 'mesh_apply_problem', 'mesh_apply_publish_here', 'mesh_apply_publishes',
       'mesh_apply_remove_task', 'mesh_apply_set_node', 'mesh_apply_set_task', 'mesh_apply_set_tunnel',
       'mesh_apply_way', 'network_is_sending', 'network_make', 'network_remove', 'network_uplink',

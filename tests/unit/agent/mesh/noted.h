@@ -182,6 +182,14 @@ static inline void note_said(void *context, const char *line)
 	said++;
 }
 
+static uint32_t name_count; /* that the name server has */
+
+static inline void note_overlay(void *context, const struct dp_overlay *overlay)
+{
+	(void)context;
+	name_count = overlay ? overlay->name_count : 0;
+}
+
 static inline void open_mesh(void)
 {
 	const struct mesh_apply_options options = {.loop = &loop,
@@ -190,6 +198,7 @@ static inline void open_mesh(void)
 						   .ops = &ops,
 						   .dataplane.pin_dir = pins,
 						   .said = note_said,
+						   .overlay = note_overlay,
 						   .drained = note_drained};
 
 	assert_int_equal(mesh_apply_open(&options, &mesh, NULL), 0);
@@ -216,7 +225,7 @@ static inline int setup(void **state)
 	memset(&plane, 0, sizeof(plane));
 	assert_int_equal(uv_sem_init(&plane.gate, 0), 0);
 	drained[0] = '\0';
-	said = 0;
+	said = name_count = 0;
 	strcpy(folder + strlen(folder) - 6, "XXXXXX");
 	assert_non_null(mkdtemp(folder));
 	snprintf(pins, sizeof(pins), "%s/pins", folder);

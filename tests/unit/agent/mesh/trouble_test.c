@@ -90,6 +90,64 @@ static void test_slow_data_plane(void **state)
 	plane.gated = false;
 }
 
+/* docker restart during a slow apply, which has the interfaces of the run before. */
+static void test_apply_of_an_earlier_run(void **state)
+{
+	const struct network_plan plan = {.task_id = "h", .links = {{.vni = 4097}}, .link_count = 1};
+
+	(void)state;
+	mesh_apply_set_node(mesh, "n1", vtep);
+	hear();
+	plane.gated = true;
+	assert_int_equal(mesh_apply_join(mesh, &plan), 0);
+	uv_run(&loop, UV_RUN_NOWAIT);
+	mesh_apply_remove_task(mesh, "h");
+	assert_int_equal(mesh_apply_join(mesh, &plan), 0);
+	uv_sem_post(&plane.gate);
+	while (plane.applied < 3)
+		uv_run(&loop, UV_RUN_NOWAIT);
+	assert_int_equal(mesh_apply_way(mesh, "h"), MESH_WAY_NONE);
+	uv_sem_post(&plane.gate);
+	turn();
+	assert_int_equal(mesh_apply_way(mesh, "h"), MESH_WAY_HERE);
+}
+
+/* The assignment comes first, and the mesh with the new service during a slow apply. */
+static void test_names_of_a_new_service(void **state)
+{
+	const struct network_plan plan = {.task_id = "d", .links = {{.vni = 5001}}, .link_count = 1};
+
+	(void)state;
+	mesh_apply_set_node(mesh, "n1", vtep);
+	put_network(c, (struct test_network){.id = "back", .subnets = "172.16.1.0/24", .vni = "5001"});
+	cluster_run(c);
+	hear();
+	plane.gated = true;
+	assert_int_equal(mesh_apply_join(mesh, &plan), 0);
+	uv_run(&loop, UV_RUN_NOWAIT);
+	put_service(c, (struct test_service){.id = "db", .networks = "back"});
+	cluster_run(c);
+	place_task(c, "d", "db", "n1");
+	move_task(c, "d", FL__TASK_STATE__ASSIGNED, FL__TASK_STATE__RUNNING);
+	hear_out();
+	assert_int_equal(name_count, 0);
+	mesh_apply_hurry_names(mesh);
+	assert_int_equal(name_count, 2); /* db and tasks.db */
+
+	uv_sem_post(&plane.gate);
+	while (mesh_apply_way(mesh, "d") == MESH_WAY_NONE)
+		uv_run(&loop, UV_RUN_ONCE);
+	assert_int_equal(name_count, 2);
+	assert_false(mesh_apply_has_names(mesh, "d"));
+	uv_sem_post(&plane.gate);
+	turn();
+	assert_true(mesh_apply_has_names(mesh, "d"));
+
+	mesh_apply_remove_task(mesh, "d");
+	assert_int_equal(mesh_apply_join(mesh, &plan), 0);
+	assert_false(mesh_apply_has_names(mesh, "d"));
+}
+
 static void test_bad_updates(void **state)
 {
 	Fl__MeshUpdate update = FL__MESH_UPDATE__INIT;
@@ -227,10 +285,16 @@ int main(void)
 {
 #define MESH_TEST(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 	const struct CMUnitTest tests[] = {
-	    MESH_TEST(test_kept_on_disk),    MESH_TEST(test_bad_updates),
-	    MESH_TEST(test_slow_data_plane), MESH_TEST(test_tries_again),
-	    MESH_TEST(test_late_address),    MESH_TEST(test_refused),
-	    cmocka_unit_test(test_retry),    MESH_TEST(test_open_without_a_cluster),
+	    MESH_TEST(test_kept_on_disk),
+	    MESH_TEST(test_bad_updates),
+	    MESH_TEST(test_slow_data_plane),
+	    MESH_TEST(test_tries_again),
+	    MESH_TEST(test_late_address),
+	    MESH_TEST(test_refused),
+	    cmocka_unit_test(test_retry),
+	    MESH_TEST(test_open_without_a_cluster),
+	    MESH_TEST(test_apply_of_an_earlier_run),
+	    MESH_TEST(test_names_of_a_new_service),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -92,6 +92,17 @@ static void what_runs_goes_on(void **state)
 	assert_string_equal(worker_task_of(&bed.worker, container), "t1");
 }
 
+static void what_is_prepared_gets_its_names(void **state)
+{
+	(void)state;
+	contain("t1", CONTAINER_CREATED);
+	bed_network("back", "overlay", 4097, "10.0.1.0/24", "10.0.1.1");
+	bed_attach("back", "10.0.1.3/24");
+	leave("t1", FL__TASK_STATE__READY, true);
+	adopt();
+	bed_asked("names; names for t1 net-back=4097");
+}
+
 static void unhealthy_task_goes_on_draining(void **state)
 {
 	struct task *task;
@@ -314,6 +325,7 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, bed_close)
 	const struct CMUnitTest tests[] = {
 	    CASE(what_runs_goes_on),
+	    CASE(what_is_prepared_gets_its_names),
 	    CASE(unhealthy_task_goes_on_draining),
 	    CASE(what_has_ended_meanwhile),
 	    CASE(a_stopping_task_keeps_draining),

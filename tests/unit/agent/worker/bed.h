@@ -65,6 +65,7 @@ struct bed {
 
 	/* The mesh. */
 	enum mesh_way way;
+	bool lacks_names;
 	const char *problem;
 	const Fl__MeshUpdate *mesh;
 	uint32_t service_port; /* TCP, of a service on all nodes */

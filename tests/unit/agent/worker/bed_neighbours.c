@@ -87,6 +87,20 @@ enum mesh_way __wrap_mesh_apply_way(const struct mesh_apply *mesh, const char *t
 	return bed.way;
 }
 
+bool __wrap_mesh_apply_has_names(const struct mesh_apply *mesh, const char *task_id);
+bool __wrap_mesh_apply_has_names(const struct mesh_apply *mesh, const char *task_id)
+{
+	(void)mesh, (void)task_id;
+	return !bed.lacks_names;
+}
+
+void __wrap_mesh_apply_hurry_names(struct mesh_apply *mesh);
+void __wrap_mesh_apply_hurry_names(struct mesh_apply *mesh)
+{
+	(void)mesh;
+	bed_note("hurry names");
+}
+
 const Fl__MeshUpdate *__wrap_mesh_apply_current(struct mesh_apply *mesh);
 const Fl__MeshUpdate *__wrap_mesh_apply_current(struct mesh_apply *mesh)
 {

@@ -280,7 +280,7 @@ static void a_mesh_that_refuses(void **state)
 	}
 }
 
-/* Its first act may be to ask for another on its network: it starts once it is led there, or after 2 s. */
+/* Its first act may be to ask for another on its network: it starts once it is led there, or after 10 s. */
 static void led_to_others_first(void **state)
 {
 	(void)state;
@@ -288,7 +288,7 @@ static void led_to_others_first(void **state)
 	bed_network("back", "overlay", 4097, "10.0.1.0/24", "10.0.1.1");
 	bed_attach("back", "10.0.1.3/24");
 	bed_task("t1");
-	bed_pass(1998);
+	bed_pass(9998);
 	assert_false(bed_has("start t1"));
 	bed_pass(2);
 	assert_true(bed_has("start t1"));
@@ -341,6 +341,57 @@ static void known_to_others_first(void **state)
 	bed_task("t3");
 	bed_run();
 	assert_true(bed_has("start t3"));
+}
+
+/* The leader's barrier leaves out a node that is behind, and a lost leader has none. */
+static void names_first(void **state)
+{
+	(void)state;
+	with_a_leader_on_a_network();
+	bed.lacks_names = true;
+	bed_task("t1");
+	bed_pass(100);
+	worker_mesh_everywhere(worker, tickets);
+	tickets = 0;
+	bed_task("t2");
+	bed_pass(5000);
+	assert_false(bed_has("start t"));
+	bed.lacks_names = false;
+	bed_pass(2);
+	assert_true(bed_has("start t1"));
+	assert_true(bed_has("start t2"));
+	assert_false(bed_has("hurry names"));
+}
+
+static void assert_starts_after(const char *id, uint64_t wait_ms)
+{
+	bed_forget();
+	bed_task(id);
+	bed_pass(wait_ms - 2);
+	assert_false(bed_has("start t"));
+	bed_pass(2);
+	assert_true(bed_has("hurry names; say task"));
+	assert_true(bed_has("start t"));
+}
+
+static void names_that_never_come(void **state)
+{
+	struct task *task;
+
+	(void)state;
+	with_a_leader_on_a_network();
+	bed.lacks_names = true;
+	assert_starts_after("t1", 10000);
+	bed.problem = "the kernel refuses it";
+	assert_starts_after("t2", 2000);
+
+	bed.problem = "";
+	tickets = 0;
+	task = bed_own("c1");
+	bed_run();
+	assert_int_equal(worker_standalone_start(worker, task->container, bed_done, NULL), 0);
+	bed_run();
+	assert_true(bed_has("hurry names; start c1"));
 }
 
 static void off_such_networks_nobody_is_awaited(void **state)
@@ -468,6 +519,8 @@ int main(void)
 	    BED_TEST(a_mesh_that_refuses),
 	    BED_TEST(led_to_others_first),
 	    BED_TEST(known_to_others_first),
+	    BED_TEST(names_first),
+	    BED_TEST(names_that_never_come),
 	    BED_TEST(off_such_networks_nobody_is_awaited),
 	    BED_TEST(known_to_the_leader_first),
 	    BED_TEST(ports_that_nobody_answers),
