@@ -19,42 +19,75 @@ struct scaled {
 
 static bool is_asked(const Fl__Node *node)
 {
-	return node->description && node->description->balancing_level >= SCALE_LEVEL && !node->description->no_containers &&
-	       node->status && node->status->state != FL__NODE_STATUS__STATE__DOWN;
+	if (!node->description || !node->status)
+		return false;
+	if (node->description->balancing_level < SCALE_LEVEL || node->description->no_containers)
+		return false;
+	return node->status->state != FL__NODE_STATUS__STATE__DOWN;
+}
+
+static bool is_updating(const Fl__Service *service)
+{
+	const Fl__UpdateStatus *update = service->update_status;
+
+	if (!update)
+		return false;
+	return update->state == FL__UPDATE_STATUS__STATE__UPDATING || update->state == FL__UPDATE_STATUS__STATE__ROLLBACK_STARTED;
+}
+
+/* NULL: the node has not answered. */
+static const json_t *load_on_node(const struct autoscaler *a, const Fl__Service *service, const char *node_id)
+{
+	return json_object_get(json_object_get(a->answers, node_id), service->spec->name);
+}
+
+/* NULL: no answer covers the task. */
+static const json_t *load_of_task(const struct autoscaler *a, const Fl__Service *service, const Fl__Task *task)
+{
+	return json_object_get(load_on_node(a, service, task_node_id(task)), task->id);
+}
+
+static double amount_of(const json_t *load, enum scale_metric metric)
+{
+	const double amount = json_number_value(json_object_get(load, scale_metric_names[metric]));
+
+	return MAX(0, amount);
 }
 
 static struct autoscale_report report_of(const struct autoscaler *a, const struct store_view *view, const Fl__Service *service,
 					 const struct scale_rule *rule)
 {
-	const Fl__UpdateStatus *update = service->update_status;
+	const bool needs_every_node = rule->targets[SCALE_RATE] > 0; /* the caller's node counts for a virtual IP */
 	struct autoscale_report report = {.at_ms = uv_now(a->timer.loop),
 					  .replicas = (uint32_t)service->spec->mode->replicated->replicas,
 					  .is_complete = true,
-					  .is_updating = update && (update->state == FL__UPDATE_STATUS__STATE__UPDATING ||
-								    update->state == FL__UPDATE_STATUS__STATE__ROLLBACK_STARTED)};
+					  .is_updating = is_updating(service)};
 	struct store_iterator i;
 	const Fl__Node *node;
 	const Fl__Task *task;
 	bool any_runs = false;
 
 	for (store_iterate(view, STORE_NODE, &i); (node = store_next(&i));) {
-		const json_t *load = json_object_get(json_object_get(a->answers, node->id), service->spec->name);
+		const json_t *load = load_on_node(a, service, node->id);
 
-		report.is_complete &= load || !is_asked(node) || rule->targets[SCALE_RATE] <= 0;
-		for (int m = 0; m < SCALE_METRICS; m++)
-			report.totals[m] += MAX(0, json_number_value(json_object_get(load, scale_metric_names[m])));
+		if (!load && needs_every_node && is_asked(node))
+			report.is_complete = false;
+		for (enum scale_metric m = 0; m < SCALE_METRICS; m++)
+			report.totals[m] += amount_of(load, m);
 	}
 	for (store_iterate_index(view, STORE_TASKS_BY_SERVICE, service->id, &i); (task = store_next(&i));) {
 		if (task_desired(task) != FL__TASK_STATE__RUNNING)
 			continue;
-		report.awaits_node |= task_state(task) <= FL__TASK_STATE__PENDING;
-		any_runs |= task_state(task) == FL__TASK_STATE__RUNNING;
-		report.is_complete &=
-		    task_state(task) != FL__TASK_STATE__RUNNING ||
-		    json_object_get(json_object_get(json_object_get(a->answers, task_node_id(task)), service->spec->name),
-				    task->id);
+		if (task_state(task) <= FL__TASK_STATE__PENDING)
+			report.awaits_node = true;
+		if (task_state(task) != FL__TASK_STATE__RUNNING)
+			continue;
+		any_runs = true;
+		if (!load_of_task(a, service, task))
+			report.is_complete = false;
 	}
-	report.is_complete &= any_runs; /* an outage is no lack of clients */
+	if (!any_runs) /* an outage is no lack of clients */
+		report.is_complete = false;
 	return report;
 }
 
@@ -96,6 +129,23 @@ static void on_proposed(void *context, const struct manager_outcome *outcome)
 	(void)context, (void)outcome;
 }
 
+/* Out of a->services, or a new one. NULL: no memory. */
+static struct scaled *take_scaled(struct autoscaler *a, const char *service_id)
+{
+	struct scaled *scaled = id_map_get(&a->services, service_id);
+
+	if (scaled) {
+		id_map_remove(&a->services, service_id);
+		return scaled;
+	}
+	scaled = calloc(1, sizeof(*scaled));
+	if (!scaled)
+		return NULL;
+	snprintf(scaled->own_id, sizeof(scaled->own_id), "%s", service_id);
+	scaled->id = scaled->own_id;
+	return scaled;
+}
+
 static void decide_all(struct autoscaler *a, struct manager *manager)
 {
 	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
@@ -105,14 +155,13 @@ static void decide_all(struct autoscaler *a, struct manager *manager)
 	struct store_iterator i;
 
 	for (store_iterate(view, STORE_SERVICE, &i); transaction && (service = store_next(&i));) {
-		struct scaled *scaled =
-		    scale_is_automatic(service->spec) ? id_map_get(&a->services, service->id) ?: calloc(1, sizeof(*scaled)) : NULL;
+		struct scaled *scaled;
 
+		if (!scale_is_automatic(service->spec))
+			continue;
+		scaled = take_scaled(a, service->id);
 		if (!scaled)
 			continue;
-		id_map_remove(&a->services, service->id);
-		snprintf(scaled->own_id, sizeof(scaled->own_id), "%s", service->id);
-		scaled->id = scaled->own_id;
 		decide(a, view, service, scaled, transaction);
 		if (id_map_add(&kept, scaled))
 			free(scaled);
@@ -126,8 +175,8 @@ static void decide_all(struct autoscaler *a, struct manager *manager)
 
 static void ask_all(struct autoscaler *a, const struct store_view *view)
 {
-	AUTO_FREE char **nodes = (char **)calloc(store_count(view, STORE_NODE) + 1, sizeof(char *)),
-		       **names = (char **)calloc(store_count(view, STORE_SERVICE) + 1, sizeof(char *));
+	AUTO_FREE char **nodes = (char **)calloc(store_count(view, STORE_NODE) + 1, sizeof(char *));
+	AUTO_FREE char **names = (char **)calloc(store_count(view, STORE_SERVICE) + 1, sizeof(char *));
 	Fl__Survey question = FL__SURVEY__INIT;
 	const Fl__Service *service;
 	struct store_iterator i;

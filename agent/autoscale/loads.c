@@ -55,8 +55,9 @@ static void measure(uv_work_t *work)
 	json_object_foreach (m->containers, task, container) {
 		AUTO_JSON json_t *cpu = cgroup_stats_cpu(kind, json_text(container, "cgroup"));
 		json_t *load = json_object_get(m->loads, json_text(container, "service"));
+		const json_int_t used_ns = json_number_or(json_object_get(cpu, "cpu_usage"), "total_usage", 0);
 
-		add(load, SCALE_CPU, rate_of(m, task, json_number_or(json_object_get(cpu, "cpu_usage"), "total_usage", 0)) / 1e9);
+		add(load, SCALE_CPU, rate_of(m, task, used_ns) / 1e9);
 		if (has_tables && json_object_get(m->last_counters, task))
 			json_object_set_new(load, task, json_true());
 	}
@@ -97,7 +98,10 @@ static void list_container(void *meter, struct container *container)
 
 void load_meter_ask(struct load_meter *m, const Fl__Survey *question)
 {
-	if (m->is_stopped || m->question || !(m->question = message_copy(&question->base)))
+	if (m->is_stopped || m->question)
+		return;
+	m->question = message_copy(&question->base);
+	if (!m->question)
 		return;
 	m->loads = json_object();
 	m->containers = json_object();

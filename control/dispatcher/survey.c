@@ -11,6 +11,20 @@ static void send_to(const struct dispatcher_node *node, const Fl__Survey *survey
 		(void)link_send(node->connection->link, FL__KIND__SURVEY, 0, &survey->base);
 }
 
+/* True: the dispatcher owns it now. Only managers may ask. */
+static bool keep_question(const struct connection *connection, Fl__Survey *question)
+{
+	struct dispatcher *d = connection->dispatcher;
+
+	if (!manager_trusts(d->manager, link_peer(connection->link)))
+		return false;
+	if (!ARRAY_ROOM(d->surveys, d->survey_count))
+		return false;
+	d->surveys[d->survey_count++].question = question;
+	dispatcher_hurry(d);
+	return true;
+}
+
 int dispatcher_survey_take(struct connection *connection, const uint8_t *bytes, size_t size)
 {
 	struct dispatcher *d = connection->dispatcher;
@@ -21,10 +35,9 @@ int dispatcher_survey_take(struct connection *connection, const uint8_t *bytes, 
 	free(survey->from);
 	survey->from = strdup(connection->node->id);
 	if (survey->answer) {
-		send_to(survey->n_to ? id_map_get(&d->nodes, *survey->to) : NULL, survey);
-	} else if (manager_trusts(d->manager, link_peer(connection->link)) && ARRAY_ROOM(d->surveys, d->survey_count)) {
-		d->surveys[d->survey_count++].question = survey;
-		dispatcher_hurry(d);
+		if (survey->n_to)
+			send_to(id_map_get(&d->nodes, survey->to[0]), survey);
+	} else if (keep_question(connection, survey)) {
 		return 0;
 	}
 	fl__survey__free_unpacked(survey, NULL);
@@ -35,7 +48,8 @@ int dispatcher_survey_take(struct connection *connection, const uint8_t *bytes, 
 void dispatcher_surveys_pass(struct dispatcher *d)
 {
 	for (size_t i = 0; i < d->survey_count; i++) {
-		Fl__Survey *survey = d->surveys[i].question, copy = *survey;
+		Fl__Survey *survey = d->surveys[i].question;
+		Fl__Survey copy = *survey;
 
 		copy.n_to = 0;
 		copy.mesh = mesh_table_version(d->mesh);

@@ -14,10 +14,19 @@ static struct roster_task *serving_task(const struct roster *roster, const struc
 	for (size_t i = 0; i < instance->count; i++) {
 		struct roster_task *entry = roster_task(roster, instance, i);
 
-		if (roster_is_live(roster, entry) && !entry->unreachable && task_serves(entry->task) && (!found || !entry->lost))
+		if (!roster_is_live(roster, entry) || entry->unreachable || !task_serves(entry->task))
+			continue;
+		if (!found || !entry->lost)
 			found = entry;
 	}
 	return found;
+}
+
+static bool is_in_trouble(const Fl__Task *task)
+{
+	if (task->soon_failed || task_ended_by_itself(task))
+		return true;
+	return task->status && task->status->err && *task->status->err;
 }
 
 /* Of an instance without a serving task that may stay. One that fails, or finds no node, holds nothing up. */
@@ -28,7 +37,7 @@ static bool will_serve(struct roster *roster, const struct instance *instance)
 
 	if (!task)
 		return true;
-	if (task->soon_failed || task_ended_by_itself(task) || (task->status && task->status->err && *task->status->err))
+	if (is_in_trouble(task))
 		return false;
 	if (newest->lost || !roster_is_live(roster, newest))
 		return restart_is_allowed(task);
@@ -38,32 +47,45 @@ static bool will_serve(struct roster *roster, const struct instance *instance)
 	return true;
 }
 
+static bool is_replicated_and_published(const Fl__ServiceSpec *spec)
+{
+	if (!spec || !spec->mode || !spec->endpoint_spec)
+		return false;
+	return spec->mode->replicated && spec->endpoint_spec->n_ports;
+}
+
 void last_task_spare(struct roster *roster)
 {
-	const Fl__ServiceSpec *spec = roster->service ? roster->service->spec : NULL;
 	struct instance *last = NULL;
 	uint64_t staying = 0, starting = 0;
 
 	roster->stoppable = UINT64_MAX;
-	if (!spec || !spec->mode || !spec->mode->replicated || !spec->endpoint_spec || !spec->endpoint_spec->n_ports)
+	if (!roster->service || !is_replicated_and_published(roster->service->spec))
 		return;
 	for (size_t i = 0; i < roster->instance_count; i++) {
 		struct instance *instance = &roster->instances[i];
 		const struct roster_task *serving = serving_task(roster, instance);
 
-		if (serving && !serving->lost && instance->fate == INSTANCE_KEEP)
+		if (serving)
+			last = instance;
+		if (instance->fate != INSTANCE_KEEP)
+			continue;
+		if (serving && !serving->lost)
 			staying++;
-		else if (instance->fate == INSTANCE_KEEP)
-			starting += will_serve(roster, instance);
-		last = serving ? instance : last;
+		else if (will_serve(roster, instance))
+			starting++;
 	}
-	if (!staying && last && last->fate == INSTANCE_KEEP)
-		starting -= will_serve(roster, last); /* its own successor waits for it */
-	if (!starting || !last)
+	if (!last)
 		return;
-	roster->stoppable = staying ? staying - 1 : 0;
-	if (staying)
+	if (!staying && last->fate == INSTANCE_KEEP && will_serve(roster, last))
+		starting--; /* its own successor waits for it */
+	if (!starting)
 		return;
+	if (staying) {
+		roster->stoppable = staying - 1;
+		return;
+	}
+	roster->stoppable = 0;
 	serving_task(roster, last)->lost = false;
 	if (last->fate == INSTANCE_DROP)
 		last->fate = INSTANCE_HOLD;
