@@ -7,7 +7,9 @@
 #include "control/base/clock.h"
 #include "control/base/json_auto.h"
 #include "control/orchestrator/autoscale.h"
+#include "control/orchestrator/scale_in.h"
 #include "control/orchestrator/task.h"
+#include "lbtables/array.h"
 
 enum { ANSWER_MS = 1000 };
 
@@ -91,26 +93,82 @@ static struct autoscale_report report_of(const struct autoscaler *a, const struc
 	return report;
 }
 
-static void decide(const struct autoscaler *a, const struct store_view *view, const Fl__Service *service, struct scaled *scaled,
-		   struct transaction *transaction)
+/*
+ * Removes the running tasks beyond `replicas`, the idlest first. The orchestrator, which knows no loads, drops the slots without a
+ * running task, and whatever this leaves undone.
+ */
+static void remove_idlest(const struct autoscaler *a, const struct store_view *view, const Fl__Service *service, uint32_t replicas,
+			  struct transaction *transaction)
 {
+	AUTO_FREE struct scale_in_task *tasks = NULL;
+	struct store_iterator i;
+	const Fl__Task *task;
+	size_t count = 0;
+
+	for (store_iterate_index(view, STORE_TASKS_BY_SERVICE, service->id, &i); (task = store_next(&i));) {
+		const json_t *load = load_of_task(a, service, task);
+
+		if (task_desired(task) != FL__TASK_STATE__RUNNING || task_state(task) != FL__TASK_STATE__RUNNING)
+			continue;
+		if (!json_is_object(load)) /* from an earlier release */
+			return;
+		if (!ARRAY_ROOM(tasks, count))
+			return;
+		tasks[count++] = (struct scale_in_task){
+		    .task = task, .connections = amount_of(load, SCALE_CONNECTIONS), .cores = amount_of(load, SCALE_CPU)};
+	}
+	scale_in_order(tasks, count, replicas);
+	for (; count > replicas; count--) {
+		Fl__Task removed = *tasks[count - 1].task;
+
+		removed.desired_state = FL__TASK_STATE__REMOVE;
+		if (transaction_update(transaction, &removed.base))
+			return;
+	}
+}
+
+/* What is lost, or loses against a user's change, is decided again in the next period. */
+static void on_proposed(void *context, const struct manager_outcome *outcome)
+{
+	(void)context, (void)outcome;
+}
+
+/* Atomic, because the orchestrator would replace a task that is removed while the replicas stay. */
+static void propose(const struct autoscaler *a, struct manager *manager, const Fl__Service *service, uint32_t replicas,
+		    char *reason)
+{
+	struct transaction *transaction = transaction_new(clock_wall_ns(), true);
 	Fl__ScaleStatus status = FL__SCALE_STATUS__INIT;
-	char reason[AUTOSCALE_REASON_SIZE];
 	Fl__Service changed = *service;
 	struct scaled_spec copy;
-	struct scale_rule rule;
-	uint32_t replicas;
 
-	(void)scale_rule_read(service->spec, &rule, NULL);
-	replicas = autoscale_decide(&scaled->history, &rule, report_of(a, view, service, &rule), reason);
-	if (replicas == service->spec->mode->replicated->replicas)
+	if (!transaction)
 		return;
 	status.message = reason;
 	status.has_changed_at = true;
 	status.changed_at = clock_wall_ns();
 	changed.scale_status = &status;
 	changed.spec = scale_spec(service->spec, replicas, &copy);
-	(void)transaction_update(transaction, &changed.base);
+	if (!transaction_update(transaction, &changed.base)) {
+		if (replicas < service->spec->mode->replicated->replicas)
+			remove_idlest(a, manager_view(manager), service, replicas, transaction);
+		manager_propose(manager, transaction, on_proposed, NULL);
+	}
+	transaction_free(transaction);
+}
+
+static void decide(const struct autoscaler *a, struct manager *manager, const Fl__Service *service, struct scaled *scaled)
+{
+	char reason[AUTOSCALE_REASON_SIZE];
+	struct autoscale_report report;
+	struct scale_rule rule;
+	uint32_t replicas;
+
+	(void)scale_rule_read(service->spec, &rule, NULL);
+	report = report_of(a, manager_view(manager), service, &rule);
+	replicas = autoscale_decide(&scaled->history, &rule, report, reason);
+	if (replicas != report.replicas)
+		propose(a, manager, service, replicas, reason);
 }
 
 static void forget(struct autoscaler *a)
@@ -121,12 +179,6 @@ static void forget(struct autoscaler *a)
 		free(scaled);
 	id_map_clear(&a->services);
 	json_decref(steal_ptr(&a->answers));
-}
-
-/* What is lost, or loses against a user's change, is decided again in the next period. */
-static void on_proposed(void *context, const struct manager_outcome *outcome)
-{
-	(void)context, (void)outcome;
 }
 
 /* Out of a->services, or a new one. NULL: no memory. */
@@ -148,13 +200,12 @@ static struct scaled *take_scaled(struct autoscaler *a, const char *service_id)
 
 static void decide_all(struct autoscaler *a, struct manager *manager)
 {
-	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
 	const struct store_view *view = manager_view(manager);
 	struct id_map kept = {0};
 	const Fl__Service *service;
 	struct store_iterator i;
 
-	for (store_iterate(view, STORE_SERVICE, &i); transaction && (service = store_next(&i));) {
+	for (store_iterate(view, STORE_SERVICE, &i); (service = store_next(&i));) {
 		struct scaled *scaled;
 
 		if (!scale_is_automatic(service->spec))
@@ -162,15 +213,12 @@ static void decide_all(struct autoscaler *a, struct manager *manager)
 		scaled = take_scaled(a, service->id);
 		if (!scaled)
 			continue;
-		decide(a, view, service, scaled, transaction);
+		decide(a, manager, service, scaled);
 		if (id_map_add(&kept, scaled))
 			free(scaled);
 	}
 	forget(a);
 	a->services = kept;
-	if (transaction && transaction_count(transaction))
-		manager_propose(manager, transaction, on_proposed, NULL);
-	transaction_free(transaction);
 }
 
 static void ask_all(struct autoscaler *a, const struct store_view *view)

@@ -3,11 +3,13 @@
 
 #include <inttypes.h>
 
+#include "agent/container/runtime.h"
 #include "agent/engine/container/cgroup_stats.h"
 #include "agent/metrics/data_plane.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/message_copy.h"
+#include "control/orchestrator/task.h"
 #include "control/store/scale.h"
 
 static void add(json_t *load, enum scale_metric metric, double amount)
@@ -26,10 +28,11 @@ static double rate_of(const struct load_meter *m, const char *key, json_int_t co
 	return counter > last ? (double)(counter - last) / m->elapsed_s : 0;
 }
 
-static void add_connections(void *meter, const char *service, uint64_t series, uint64_t open, uint64_t total)
+static void add_connections(void *meter, const char *service, const char *task, uint64_t series, uint64_t open, uint64_t total)
 {
 	const struct load_meter *m = meter;
 	json_t *load = json_object_get(m->loads, service);
+	json_t *own = json_object_get(json_object_get(m->containers, task), "load");
 	char key[24];
 
 	if (!load)
@@ -37,6 +40,8 @@ static void add_connections(void *meter, const char *service, uint64_t series, u
 	snprintf(key, sizeof(key), "%" PRIx64, series);
 	add(load, SCALE_CONNECTIONS, (double)open);
 	add(load, SCALE_RATE, rate_of(m, key, (json_int_t)total));
+	if (own)
+		add(own, SCALE_CONNECTIONS, (double)open);
 }
 
 static void measure(uv_work_t *work)
@@ -56,10 +61,13 @@ static void measure(uv_work_t *work)
 		AUTO_JSON json_t *cpu = cgroup_stats_cpu(kind, json_text(container, "cgroup"));
 		json_t *load = json_object_get(m->loads, json_text(container, "service"));
 		const json_int_t used_ns = json_number_or(json_object_get(cpu, "cpu_usage"), "total_usage", 0);
+		const double cores = rate_of(m, task, used_ns) / 1e9;
+		json_t *own = json_object_get(container, "load");
 
-		add(load, SCALE_CPU, rate_of(m, task, used_ns) / 1e9);
+		add(load, SCALE_CPU, cores);
+		add(own, SCALE_CPU, cores);
 		if (has_tables && json_object_get(m->last_counters, task))
-			json_object_set_new(load, task, json_true());
+			json_object_set(load, task, own);
 	}
 	json_decref(m->last_counters);
 	m->last_counters = m->counters;
@@ -85,15 +93,24 @@ static void on_measured(uv_work_t *work, int status)
 		load_meter_stop(m);
 }
 
-static void list_container(void *meter, struct container *container)
+/* More replicas do not lessen the work of starting or stopping. So CPU time counts only between two surveys that list the task. */
+static void list_task(void *meter, const Fl__Task *task)
 {
 	const struct load_meter *m = meter;
-	const struct container_view view = container_view(container);
-	const char *service = json_text(view.record->labels, "com.docker.swarm.service.name");
+	const struct container *container;
+	struct container_view view;
+	json_t *entry;
 
-	if (view.state == CONTAINER_RUNNING && json_object_get(m->loads, service))
-		json_object_set_new(m->containers, json_text(view.record->labels, "com.docker.swarm.task.id"),
-				    json_pack("{ss ss}", "service", service, "cgroup", view.record->cgroup_path));
+	if (!task_serves(task) || !json_object_get(m->loads, task->service_name))
+		return;
+	container = runtime_find(worker_runtime(m->worker), task->status->container_status->container_id);
+	if (!container)
+		return;
+	view = container_view(container);
+	if (view.stopping)
+		return;
+	entry = json_pack("{ss ss s{}}", "service", task->service_name, "cgroup", view.record->cgroup_path, "load");
+	json_object_set_new(m->containers, task->id, entry);
 }
 
 void load_meter_ask(struct load_meter *m, const Fl__Survey *question)
@@ -107,7 +124,7 @@ void load_meter_ask(struct load_meter *m, const Fl__Survey *question)
 	m->containers = json_object();
 	for (size_t i = 0; i < question->n_loads_of; i++)
 		json_object_set_new(m->loads, question->loads_of[i], json_object());
-	runtime_each(m->runtime, list_container, m);
+	worker_each_task(m->worker, list_task, m);
 	m->work.data = m;
 	uv_queue_work(m->loop, &m->work, measure, on_measured);
 }

@@ -1,13 +1,16 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_AGENT_AUTOSCALE_LOADS_H
 #define FL_AGENT_AUTOSCALE_LOADS_H
-/* This node's answer to the autoscaler: {SERVICE: {"connections": N, "rate": N, "cpu": N, TASK_ID: true, ...}}. It names the tasks that it covers. */
-#include "agent/container/runtime.h"
+/*
+ * This node's answer to the autoscaler: {SERVICE: {"connections": N, "rate": N, "cpu": N, TASK_ID: {...}, ...}}.
+ * It names each task that it covers, with that task's own "connections" and "cpu". Earlier releases have `true` there.
+ */
+#include "agent/worker/worker.h"
 #include "control/proto/cluster.pb-c.h"
 
 struct load_meter {
 	uv_loop_t *loop;
-	struct runtime *runtime;
+	struct worker *worker;
 	const char *pin_dir, *run_dir;
 	void (*answer)(void *context, const Fl__Survey *answer);
 	void *context;

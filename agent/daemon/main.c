@@ -281,7 +281,7 @@ static int open_surveys(struct program *program, struct error *error)
 	    (struct balancer_api){.engine = &program->node->engine, .ask = node_survey, .context = &program->node};
 	program->autoscaler = (struct autoscaler){.engine = &program->node->engine, .ask = node_survey, .context = &program->node};
 	program->load_meter = (struct load_meter){.loop = &program->loop,
-						  .runtime = worker_runtime(program->worker),
+						  .worker = program->worker,
 						  .pin_dir = s->pin_dir,
 						  .run_dir = s->run_dir,
 						  .answer = node_survey,

@@ -536,8 +536,20 @@ static void visit_member(void *visit, const struct lb_member_key *member, uint64
 	const struct names_vip *vip = names_vip_of(v->names, ntohl(member->vip.vni_be) >> 8, member->vip.addr_be);
 
 	if (vip)
-		v->each(v->context, vip->service, (uint64_t)(member->vip.addr_be ^ member->vip.vni_be) << 32 | member->index_be, 0,
-			connections);
+		v->each(v->context, vip->service, "", (uint64_t)(member->vip.addr_be ^ member->vip.vni_be) << 32 | member->index_be,
+			0, connections);
+}
+
+static const char *task_id_of(const struct reading *r, const struct backend *task)
+{
+	const uint8_t *mac = r->tables->tasks[task->entry].mac;
+	size_t count;
+	const struct names_task *known = names_tasks(r->names, &count);
+
+	for (size_t i = 0; i < count; i++)
+		if (!memcmp(known[i].backend.mac, mac, sizeof(known[i].backend.mac)))
+			return known[i].id;
+	return "";
 }
 
 bool data_plane_connections(const char *pin_dir, const char *run_dir, connections_visitor *each, void *context)
@@ -549,10 +561,13 @@ bool data_plane_connections(const char *pin_dir, const char *run_dir, connection
 		r.tables = dp_view_tables(r.view);
 		read_tasks(&r);
 		dp_view_vip_counts(r.view, visit_member, &(struct visit){r.names, each, context});
+		for (size_t i = 0; i < r.task_count; i++) {
+			const struct backend *task = &r.tasks[i];
+
+			each(context, task->service, task_id_of(&r, task), task->entry, task->open, r.counts[i].task.flows);
+		}
 		dp_view_close(r.view);
 	}
-	for (size_t i = 0; i < r.task_count; i++)
-		each(context, r.tasks[i].service, r.tasks[i].entry, r.tasks[i].open, r.counts[i].task.flows);
 	free(r.metrics->open);
 	names_free(r.names);
 	free(r.tasks);

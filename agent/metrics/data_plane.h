@@ -26,8 +26,10 @@ void data_plane_print(void *context, FILE *page);
 /* Without each backend's histogram. */
 void data_plane_print_brief(void *context, FILE *page);
 
-/* For each task of this node, and each backend of a virtual IP: a number that names it, its open connections, and all so far. */
-typedef void connections_visitor(void *context, const char *service, uint64_t series, uint64_t open, uint64_t total);
+/* For each task of this node, and each backend of a virtual IP: a number that names it, its open connections, and all so far.
+ * task: its ID; "" at a virtual IP, or if it is not known. */
+typedef void connections_visitor(void *context, const char *service, const char *task, uint64_t series, uint64_t open,
+				 uint64_t total);
 /* False: the tables cannot be read. */
 bool data_plane_connections(const char *pin_dir, const char *run_dir, connections_visitor *each, void *context);
 #endif

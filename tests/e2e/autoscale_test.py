@@ -94,6 +94,34 @@ class LabelsTest(Scaled, unittest.TestCase):
                 flags = [word if word[0] == "-" else f"--label=fairlead.scale{word}" for word in words.split()]
                 self.assertIn(cure, self.docker("service", "create", "-d", "--no-resolve-image", *flags, "lineserver", check=False))
 
+    def create_working(self, name, health_command):
+        """Without a client, its task uses many times its target of CPU time."""
+        self.docker("service", "create", "-d", f"--name={name}", "--label=fairlead.scale=1-2", "--label=fairlead.scale.target=cpu=0.001",
+                    f"--health-cmd={health_command}", "--health-interval=1s", "--health-start-period=1h", "--stop-signal=KILL",
+                    "nginx:latest", "sh", "-c", "while sleep 0.05; do ls /proc > /dev/null; done")
+        self.addCleanup(self.docker, "service", "rm", name)
+
+    def test_only_work_for_clients_counts(self):
+        """Both parts wait for the same surveys."""
+        load_images(self.lab)
+        self.create_working("starting", "false")
+        self.create_working("healthy", "true")
+        self.cluster.create(2)
+        self.addCleanup(self.cluster.remove)
+        with self.subTest("the idle task goes"), self.cluster.connections() as connections:
+            busy = max(self.manager.engine.tasks(SERVICE), key=lambda task: task["Slot"])  # the one that `service scale` would stop
+            container = busy["Status"]["ContainerStatus"]["ContainerID"]
+            opened = connections.open(self.cluster.addresses, 30, kinds=("idle",))
+            connections.close([each for each in opened if not container.startswith(each.task[0])])
+            self.docker("service", "update", "-d", "--label-add=fairlead.scale=1-2", "--label-add=fairlead.scale.target=connections=1000",
+                        "--label-add=fairlead.scale.down-after=0s", SERVICE)
+            self.wait_replicas(1)
+            verdict = connections.verdict()
+            self.assertEqual((len(verdict.broken), len(verdict.ended)), (0, 0))
+        with self.subTest("start-up work is no load"):
+            self.wait_replicas(2, name="healthy")
+            self.assertEqual(self.replicas("starting"), 1)
+
     def test_rate_at_a_virtual_ip(self):
         self.docker("network", "create", "-d", "overlay", "inner")
         self.cluster.create(1, "--network=inner", "--constraint=node.role==manager", "--label=fairlead.scale=1-2", "--label=fairlead.scale.target=rate=2")

@@ -64,6 +64,7 @@ if cmocka_dep.found()
   test('succession', executable('test_succession', 'orchestrator/succession_test.c',
     dependencies: [orchestrator_dep, scheduler_dep, unit_deps]), timeout: 300)
   test('autoscale', executable('test_autoscale', 'orchestrator/autoscale_test.c', dependencies: [orchestrator_dep, m_dep, unit_deps]))
+  test('scale_in', executable('test_scale_in', 'orchestrator/scale_in_test.c', dependencies: [orchestrator_dep, unit_deps]))
   test('restart', executable('test_restart', 'orchestrator/restart_test.c', dependencies: [orchestrator_dep, unit_deps]))
 
   test('link', executable('test_link', 'link/link_test.c', dependencies: [link_dep, unit_deps]), timeout: 300)
