@@ -28,6 +28,17 @@ bool worker_standalone_is(const struct worker *worker, const struct container *c
 	return find(worker, container) != NULL;
 }
 
+bool worker_standalone_is_wanted(const struct worker *worker, const char *id)
+{
+	const struct task *task = task_find(worker, id);
+
+	if (!task || !task->container || task->removed)
+		return false;
+	if (container_view(task->container).restarting)
+		return true;
+	return task->desired == FL__TASK_STATE__RUNNING && task->status.state <= FL__TASK_STATE__RUNNING;
+}
+
 const Fl__OwnContainer *worker_standalone_order(const struct worker *worker, const char *id)
 {
 	const struct task *task = task_find(worker, id);

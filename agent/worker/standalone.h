@@ -37,6 +37,8 @@ void worker_standalone_each(const struct worker *worker,
 			    void (*visit)(void *context, const Fl__Task *order, bool runs),
 			    void *context);
 bool worker_standalone_is(const struct worker *worker, const struct container *container);
+/* It runs, or its user or its policy is starting it. */
+bool worker_standalone_is_wanted(const struct worker *worker, const char *id);
 /* What its user asked for, by the container's ID; NULL: it is a service's. Borrowed. */
 const Fl__OwnContainer *worker_standalone_order(const struct worker *worker, const char *id);
 

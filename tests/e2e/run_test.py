@@ -272,8 +272,8 @@ class Networks(Swarm):
         self.docker("service", "create", "--detach", "--name", "web", "--network", "app", "--constraint",
                     "node.hostname==host1", "nginx")
         self.serving("web")
-        there("run", "-d", "--name", "solo", "--network", "app", "--network-alias", "other", "--ip", "10.0.1.77", "web:1",
-              "sh", "-c", "echo it is me > /index.html; httpd -f -h / -p 80")
+        there("run", "-d", "--name", "solo", "--network", "app", "--network-alias", "other", "--ip", "10.0.1.77", "--restart", "always",
+              "web:1", "sh", "-c", "echo it is me > /index.html; httpd -f -h / -p 80")
         self.assertIn("10.0.1.77", there("exec", "solo", "wget", "-qO-", "http://web/"))  # whom it saw
 
         def is_reached(name):
@@ -286,6 +286,12 @@ class Networks(Swarm):
         self.lab.hosts[1].engine.kill()
         self.lab.hosts[1].engine.start()
         is_reached("10.0.1.77")
+        pid = there("inspect", "-f", "{{.State.Pid}}", "solo")
+        self.lab.hosts[1].engine.kill()
+        self.lab.hosts[1].run(f"kill -9 {pid}")
+        self.lab.hosts[1].engine.start()
+        wait_for(lambda: there("inspect", "-f", "{{.State.Pid}}", "solo") not in ("0", pid), 30, "its policy has started it")
+        self.assertEqual(self.lab.hosts[1].engine.log().count("starts before"), 0, "the leader did not hear of a start")
         there("rm", "-f", "solo")
         for network, words in ("closed", "not manually attachable"), ("nowhere", "network nowhere not found"):
             with self.assertRaises(CommandError) as caught:

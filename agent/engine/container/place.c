@@ -108,7 +108,7 @@ const char *local_place_use(struct local *local, const char *id)
 	return NULL;
 }
 
-/* Also of those that a restart policy starts: while they wait for it, others are not to forget them. */
+/* Also of those that are about to run again: their start waits until the leader lists them. */
 static void changed(struct runtime_watcher *watcher, struct container *container, bool gone)
 {
 	struct local *local =
@@ -120,7 +120,8 @@ static void changed(struct runtime_watcher *watcher, struct container *container
 		leave(place);
 	if (!place || gone || !place->attachment)
 		return;
-	attachment_set_runs(place->attachment, local_lives(container) || view.restarting);
+	attachment_set_runs(place->attachment,
+			    local_lives(container) || worker_standalone_is_wanted(local->options.worker, place->id));
 	evict(place, container);
 }
 
@@ -160,7 +161,7 @@ static void reopen(void *context, const Fl__Task *order, bool runs)
 				  : NULL;
 
 	if (place)
-		ask(place, order, runs);
+		ask(place, order, runs || worker_standalone_is_wanted(place->local->options.worker, order->id));
 }
 
 void local_places_open(struct local *local)
