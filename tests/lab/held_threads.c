@@ -24,6 +24,7 @@ static void run_when_free(void *context)
 	held.entry(held.arg);
 }
 
+int uv_thread_create(pthread_t *tid, void (*entry)(void *arg), void *arg);
 int uv_thread_create(pthread_t *tid, void (*entry)(void *arg), void *arg)
 {
 	__typeof__(uv_thread_create) *create = dlsym(RTLD_NEXT, "uv_thread_create");
