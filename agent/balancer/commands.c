@@ -9,7 +9,8 @@
 
 #include "agent/static/control.h"
 #include "agent/static/difference.h"
-#include "agent/static/overrides.h"
+#include "agent/static/mesh_file.h"
+#include "agent/supervisor/overrides.h"
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
 #include "control/base/duration.h"

@@ -2,12 +2,14 @@
 /* What this node answers to a manager's survey. README.md has the format. */
 #include "agent/director/internal.h"
 #include "agent/mesh/server_list.h"
+#include "agent/supervisor/targets.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/message_copy.h"
 #include "control/mesh/table.h"
 #include "dataplane/addresses.h"
 #include "dataplane/library/failover.h"
+#include "dataplane/library/fit.h"
 #include "lbtables/array.h"
 #include "lbtables/mesh/lb_backend.h"
 
@@ -20,14 +22,13 @@ static json_t *entry_of(json_t *services, const char *name)
 	return json_object_get(services, name);
 }
 
-/* The manager knows the service's position in the user's file. */
+/* The manager puts the service's position in the user's file in front. A message about the whole node does not continue one. */
 static void note(json_t *entry, const char *key, const struct error *error)
 {
-	const bool has_position = !strncmp(error->message, "services[", strlen("services["));
+	const bool continues = *error->message == '.' || *error->message == ':';
 
 	if (!json_object_get(entry, key))
-		json_object_set_new(
-		    entry, key, has_position ? json_string(strchr(error->message, ']') + 1) : json_sprintf(": %s", error->message));
+		json_object_set_new(entry, key, json_sprintf("%s%s", continues ? "" : ": ", error->message));
 }
 
 static void note_warning(void *entry, struct error *warning)
@@ -35,20 +36,31 @@ static void note_warning(void *entry, struct error *warning)
 	note(entry, "warning", warning);
 }
 
+static int try_service(const struct director *d, const struct mesh *mesh, const struct static_service *s, json_t *entry,
+		       struct error *error)
+{
+	const struct fit fit = {.mesh = mesh, .running = d->mesh, .host = &d->host, .warn = note_warning, .context = entry};
+	int err = targets_check_commands(mesh, s, d->setup.check_commands, error);
+
+	if (!err)
+		err = fit_check_service(&fit, s, error);
+	if (!err)
+		err = targets_validate(mesh, s, &d->host, error);
+	return err;
+}
+
 static void try_services(const struct director *d, struct mesh *mesh, uint32_t first, json_t *services)
 {
 	struct error error;
-	const int err = failover_check(mesh, &error);
+	int err;
 
-	for (struct static_service *s = mesh->services + first; s < mesh->services + mesh->service_count; s++) {
-		const struct fit fit = {.mesh = mesh,
-					.running = &d->mesh,
-					.host = &d->host,
-					.warn = note_warning,
-					.context = entry_of(services, s->name)};
+	mesh->naming = MESH_UNNAMED;
+	err = failover_check(mesh, &error);
+	for (uint32_t i = first; i < mesh->service_count; i++) {
+		json_t *entry = entry_of(services, mesh->services[i].name);
 
-		if (err || pool_check_checks(d, mesh, s, false, &error) || fit_check_service(&fit, s, &error))
-			note(fit.context, "refusal", &error);
+		if (err || try_service(d, mesh, &mesh->services[i], entry, &error))
+			note(entry, "refusal", &error);
 	}
 }
 
@@ -61,9 +73,9 @@ static void try_proposal(struct director *d, const Fl__Survey *question, json_t 
 	struct mesh mesh = {0};
 	uint32_t first = 0;
 
-	if (!d->checks)
-		host_free(&d->host);
-	if (!all || (!d->checks && host_read(d->uplink, &d->host)))
+	if (!all)
+		return;
+	if (!d->supervisor && host_refresh(&d->host, d->uplink) < 0)
 		return;
 	for (size_t i = 0; i < question->n_proposal; i++) {
 		proposed[i].told = question->proposal[i];
@@ -76,7 +88,8 @@ static void try_proposal(struct director *d, const Fl__Survey *question, json_t 
 	for (size_t i = 0; i < d->pool_count; i++) {
 		if (d->pools[i].file && !json_object_get(names, d->pools[i].file->services->name))
 			all[i] = d->pools[i];
-		first += all[i].is_directed;
+		if (all[i].is_directed)
+			first++;
 	}
 	if (!pools_compose(d, all, d->pool_count + question->n_proposal, &mesh))
 		try_services(d, &mesh, first, services);
@@ -85,44 +98,67 @@ static void try_proposal(struct director *d, const Fl__Survey *question, json_t 
 		mesh_free(proposed[i].file);
 }
 
-/* A server that has failed without a check of its own has the service's problem as its reason. */
+/* Why a server is not up. NULL: it has failed without a check of its own, so the service's problem is the reason. */
+static const char *reason_of(const struct static_backend *b, const struct server_row *row)
+{
+	if (row->check && !row->check->usable)
+		return *row->check->health.reason ? row->check->health.reason : "not checked yet";
+	if (b && b->failed)
+		return NULL;
+	return row->state;
+}
+
 static json_t *row_of(const struct static_service *s, const struct server_row *row)
 {
 	const struct static_backend *b = mesh_find_backend(s, row->address, ntohs(row->entry.port_be));
 	const bool fails = row->check && !row->check->usable;
 	const bool is_up = !fails && row->entry.ifindex && row->entry.state != LB_SERVER_FAILED;
+	const char *reason = is_up ? NULL : reason_of(b, row);
+	const char *name = NULL, *state = "removed";
+	int weight = row->entry.weight;
 
-	return json_pack("{ss ss* ss si sI sb ss*}", "server", row->name, "name", b ? b->name : NULL, "state",
-			 b ? mesh_state_names[b->state] : "removed", "weight", b ? b->weight : row->entry.weight, "connections",
-			 (json_int_t)row->active, "up", is_up, "reason",
-			 is_up                        ? NULL
-			 : !fails                     ? (b && b->failed ? NULL : row->state)
-			 : *row->check->health.reason ? row->check->health.reason
-						      : "not checked yet");
+	if (b) {
+		name = b->name;
+		state = mesh_state_names[b->state];
+		weight = b->weight;
+	}
+	return json_pack("{ss ss* ss si sI sb ss*}", "server", row->name, "name", name, "state", state, "weight", weight,
+			 "connections", (json_int_t)row->active, "up", is_up, "reason", reason);
+}
+
+/* To the services that have an array "servers". */
+static void add_rows(const struct director *d, const struct server_list *list, json_t *services)
+{
+	const struct static_service *s = NULL;
+
+	for (uint32_t i = 0; i < list->count; i++) {
+		const struct server_row *row = &list->rows[i];
+		json_t *rows = json_object_get(json_object_get(services, row->service), "servers");
+
+		if (!rows)
+			continue;
+		if (!s || strcmp(s->name, row->service) != 0)
+			s = mesh_find_service(d->mesh, row->service);
+		if (row->entry.state != LB_SERVER_REMOVED || row->active)
+			json_array_append_new(rows, row_of(s, row));
+	}
 }
 
 static void list_servers(const struct director *d, const char *only, json_t *services)
 {
-	const struct static_service *s = NULL;
 	struct server_list list = {0};
 	struct dp_view *view;
 	struct names *names;
 
-	if (!d->mesh.service_count || dp_view_open(d->setup.pin_dir, d->setup.run_dir, &view, NULL))
+	if (!d->mesh->service_count || dp_view_open(d->setup.pin_dir, d->setup.run_dir, &view, NULL))
 		return;
 	mesh_apply_write_names(d->setup.mesh);
 	names = names_load(d->setup.run_dir);
-	for (uint32_t i = 0; i < d->mesh.service_count; i++)
-		if (!*only || !strcmp(only, d->mesh.services[i].name))
-			json_object_set_new(entry_of(services, d->mesh.services[i].name), "servers", json_array());
-	for (uint32_t i = server_list_read(&list, view, names, d->setup.run_dir) ? list.count : 0; i < list.count; i++) {
-		json_t *rows = json_object_get(json_object_get(services, list.rows[i].service), "servers");
-
-		if (rows && (!s || strcmp(s->name, list.rows[i].service) != 0))
-			s = mesh_find_service(&d->mesh, list.rows[i].service);
-		if (rows && (list.rows[i].entry.state != LB_SERVER_REMOVED || list.rows[i].active))
-			json_array_append_new(rows, row_of(s, &list.rows[i]));
-	}
+	for (uint32_t i = 0; i < d->mesh->service_count; i++)
+		if (!*only || !strcmp(only, d->mesh->services[i].name))
+			json_object_set_new(entry_of(services, d->mesh->services[i].name), "servers", json_array());
+	if (!server_list_read(&list, view, names, d->setup.run_dir))
+		add_rows(d, &list, services);
 	server_list_free(&list);
 	names_free(names);
 	dp_view_close(view);
@@ -178,10 +214,31 @@ static void tell_of_peers(const struct director *d, json_t *all)
 	dp_view_close(view);
 }
 
+static void tell_of_pools(const struct director *d, const Fl__Survey *question, json_t *all)
+{
+	json_t *services = json_object_get(all, "services");
+
+	for (size_t i = 0; i < d->pool_count; i++) {
+		const struct pool *p = &d->pools[i];
+		const bool is_spare = !p->is_directed && p->told->n_copiers;
+
+		if (!p->file)
+			json_object_set_new(all, "failure", json_string(p->problem.message));
+		else if (is_spare && question->servers_of)
+			json_object_set_new(entry_of(services, p->file->services->name), "spare", json_true());
+	}
+	for (uint32_t i = 0; i < d->mesh->service_count; i++) {
+		const char *problem = supervisor_problem(d->supervisor, i);
+
+		if (problem)
+			json_object_set_new(entry_of(services, d->mesh->services[i].name), "problem", json_string(problem));
+	}
+}
+
 static void answer(struct director *d, const Fl__Survey *question)
 {
 	const char *failure = mesh_apply_problem(d->setup.mesh);
-	AUTO_JSON json_t *all = json_pack("{s{} sb}", "services", "copies", failover_sync_port(&d->mesh));
+	AUTO_JSON json_t *all = json_pack("{s{} sb}", "services", "copies", failover_sync_port(d->mesh));
 	json_t *services = json_object_get(all, "services");
 	Fl__Survey reply = FL__SURVEY__INIT;
 
@@ -191,16 +248,10 @@ static void answer(struct director *d, const Fl__Survey *question)
 		tell_of_peers(d, all);
 	if (question->servers_of)
 		list_servers(d, question->servers_of, services);
-	for (const struct pool *p = d->pools; !question->n_proposal && p < d->pools + d->pool_count; p++) {
-		failure = p->file ? failure : p->problem.message;
-		if (p->file && !p->is_directed && p->told->n_copiers && question->servers_of)
-			json_object_set_new(entry_of(services, p->file->services->name), "spare", json_true());
-		if (p->file && p->is_directed && p->problem.code)
-			json_object_set_new(entry_of(services, p->file->services->name), "problem",
-					    json_string(p->problem.message));
-	}
 	if (*failure)
 		json_object_set_new(all, "failure", json_string(failure));
+	if (!question->n_proposal)
+		tell_of_pools(d, question, all);
 	reply.has_number = true;
 	reply.number = question->number;
 	reply.to = (char *[]){question->from};
@@ -227,11 +278,17 @@ static bool bring_into_force(struct director *d, const Fl__Survey *question)
 
 void director_survey(struct director *d, const Fl__Survey *question)
 {
-	if (!question->has_mesh || bring_into_force(d, question))
+	Fl__Survey *copy;
+
+	if (!question->has_mesh || bring_into_force(d, question)) {
 		answer(d, question);
-	else if (d->waiting_count < WAITING_MAX && ARRAY_ROOM(d->waiting, d->waiting_count) &&
-		 (d->waiting[d->waiting_count].question = message_copy(&question->base)))
-		d->waiting_count++;
+		return;
+	}
+	if (d->waiting_count == WAITING_MAX || !ARRAY_ROOM(d->waiting, d->waiting_count))
+		return;
+	copy = message_copy(&question->base);
+	if (copy)
+		d->waiting[d->waiting_count++].question = copy;
 }
 
 /* The question of an earlier leader is dropped, and its manager asks again. */

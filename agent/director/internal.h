@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_AGENT_DIRECTOR_INTERNAL_H
 #define FL_AGENT_DIRECTOR_INTERNAL_H
-#include "agent/checks/checks.h"
 #include "agent/director/director.h"
-#include "agent/resolver/resolver.h"
-#include "agent/static/overrides.h"
+#include "agent/static/mesh_file.h"
+#include "agent/supervisor/supervisor.h"
 #include "dataplane/library/pace.h"
 #include "dataplane/outliers/filter.h"
 #include "dataplane/slow_start.h"
@@ -13,13 +12,12 @@
 struct pool {
 	char *id;
 	Fl__MeshPool *told;
-	struct mesh *file; /* with its only service. NULL: this release cannot read it */
-	bool is_directed;  /* by this node */
-	bool is_proposed;  /* so the leader has yet to choose its copiers */
-	bool is_fitted;    /* to the machine */
-	bool cannot_check;
+	struct mesh *file;    /* with its only service. NULL: this release cannot read it */
+	bool is_directed;     /* by this node */
+	bool is_proposed;     /* so the leader has yet to choose its copiers */
+	uint32_t service;     /* if is_directed: its index in the mesh of pools_compose */
 	uint64_t leaves_at;   /* the leader has dropped this director, which goes on until then; 0: it has not */
-	struct error problem; /* the first reason for which the node leaves servers out */
+	struct error problem; /* why there is no file */
 };
 
 struct director {
@@ -31,11 +29,9 @@ struct director {
 
 	struct pool *pools; /* all of the cluster's, by ID */
 	size_t pool_count;
-	struct mesh mesh; /* of pools_compose */
+	const struct mesh *mesh; /* in force: the supervisor's, or an empty one */
 	struct host host;
-	struct dp_plan sources;       /* only its substitutes, for the checks */
-	struct overrides told, local; /* the cluster's, and those of `--local` */
-	bool has_new_names, has_new_servers, rereads, retries;
+	struct overrides told;     /* the cluster's */
 	uint64_t watched;          /* a digest of what the outliers have */
 	struct error port_warning; /* as last logged */
 
@@ -43,8 +39,7 @@ struct director {
 	char *own_dir;
 	struct local_command *commands; /* whose answers wait for the next save */
 	size_t command_count;
-	struct checks *checks;
-	struct resolver *resolver;
+	struct supervisor *supervisor;
 	struct outliers *outliers;
 	int events, addresses, control;
 	uv_poll_t poll;
@@ -53,7 +48,6 @@ struct director {
 	struct pace pace;
 	struct ramps ramps;
 	bool is_stale; /* by a verdict, which waits for the pace */
-	uint64_t retry_at;
 
 	uint64_t in_force;
 	uint64_t saved_change, ending_change; /* of mesh_apply_changes: the last save's, and the last that ended a local override */
@@ -71,14 +65,11 @@ void director_end_overrides(struct director *d, const struct overrides *decided)
 bool pool_is_directed_by(const Fl__MeshPool *told, const char *node_id);
 /* Sets file, or problem. */
 void pool_read(struct pool *pool);
-/* Makes a mesh of the pools that this node directs, in their order, with their directors as its nodes. It borrows the services' arrays, and
- * until the state changes the nodes' addresses. The last pool has the settings. */
-int pools_compose(const struct director *d, const struct pool *pools, size_t count, struct mesh *mesh);
+/* Makes a mesh of the pools that this node directs, in their order, with their directors as its nodes. It borrows the services'
+ * arrays, and until the state changes the nodes' addresses. The last pool has the settings. */
+int pools_compose(const struct director *d, struct pool *pools, size_t count, struct mesh *mesh);
 void pools_decompose(struct mesh *mesh);
-/* Whether the node may and can run the service's checks. The message begins with "services[0]". */
-int pool_check_checks(const struct director *d, const struct mesh *mesh, struct static_service *service, bool await_network,
-		      struct error *error);
-/* Brings pools and mesh to the state. -EAGAIN: a new name has no result yet. */
+/* Brings pools and mesh to the state. -EAGAIN: as for supervisor_follow. */
 int pools_follow(struct director *d);
 void pools_clear(struct director *d);
 

@@ -1,37 +1,27 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Adds the servers to the plan that agent/mesh has made for the tasks. */
 #include "agent/director/internal.h"
-#include "agent/static/targets.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/failover.h"
 #include "dataplane/mesh_parts.h"
 #include "lbtables/announce/announce.h"
 #include "lbtables/rules/ring.h"
 
-static void take_verdicts(struct director *d)
-{
-	struct static_service *s = d->mesh.services;
-
-	checks_write_ahead(d->checks);
-	for (const struct pool *p = d->pools; p < d->pools + d->pool_count; s += p++->is_directed) {
-		if (p->is_directed)
-			targets_take_verdicts(s, d->checks);
-		for (uint32_t i = 0; p->is_directed && p->cannot_check && i < s->backend_count; i++)
-			s->backends[i].failed = s->backends[i].state != DP_DOWN;
-	}
-}
-
 /* The plan has only the pools so far. A change of a weight alone is no news to the outliers. */
 static void take_out_ejected(struct director *d, struct dp_plan *plan)
 {
 	struct dp_mesh pools = plan->dp;
-	uint64_t digest = 1;
+	uint64_t digest = supervisor_generation(d->supervisor);
 
 	pools.services = plan->services;
-	for (const struct dp_service *s = pools.services; s < pools.services + pools.service_count; s++)
-		for (uint32_t i = 0; i < s->server_count; i++)
-			digest = ring_name((uint64_t[]){digest + (s->servers[i].state == LB_SERVER_ACTIVE && s->servers[i].weight)},
-					   sizeof(digest));
+	for (const struct dp_service *s = pools.services; s < pools.services + pools.service_count; s++) {
+		for (uint32_t i = 0; i < s->server_count; i++) {
+			const bool serves = s->servers[i].state == LB_SERVER_ACTIVE && s->servers[i].weight;
+			const uint64_t words[] = {digest, serves};
+
+			digest = ring_name(words, sizeof(words));
+		}
+	}
 	if (digest != d->watched && !outliers_watch(d->outliers, &pools))
 		d->watched = digest;
 	for (uint32_t i = 0; i < pools.service_count; i++)
@@ -72,18 +62,19 @@ static void add_own_addresses(const struct mesh *mesh, struct dp_plan *plan)
 /* Returns the services that this node directs, in the order of the pools. */
 static const struct dp_service *plan_pools(struct director *d, struct dp_plan *plan)
 {
-	struct dp_service *all = plan->services, *pools = dp_plan_take(plan, d->mesh.service_count, sizeof(*pools));
-	struct in_addr *peers = dp_plan_take(plan, d->mesh.node_count, sizeof(*peers));
+	struct dp_service *all = plan->services, *pools = dp_plan_take(plan, d->mesh->service_count, sizeof(*pools));
+	struct in_addr *peers = dp_plan_take(plan, d->mesh->node_count, sizeof(*peers));
 	const uint32_t count = plan->dp.service_count;
 
 	if (!pools || !peers)
 		return NULL;
-	take_verdicts(d);
+	for (uint32_t i = 0; i < d->mesh->service_count; i++)
+		(void)supervisor_update(d->supervisor, i);
 	plan->services = pools;
 	plan->dp.service_count = 0;
-	if (d->mesh.service_count) {
-		static_add_services(&d->mesh, &d->host, plan);
-		add_own_addresses(&d->mesh, plan);
+	if (d->mesh->service_count) {
+		static_add_services(d->mesh, &d->host, plan);
+		add_own_addresses(d->mesh, plan);
 	}
 	mesh_parts_size_rings(pools, plan->dp.service_count, 0);
 	take_out_ejected(d, plan);
@@ -91,8 +82,8 @@ static const struct dp_service *plan_pools(struct director *d, struct dp_plan *p
 	plan->services = all;
 	plan->dp.service_count = count;
 	plan->dp.directors = peers;
-	for (uint32_t i = 1; i < failover_node_count(&d->mesh); i++)
-		peers[plan->dp.director_count++] = d->mesh.nodes[i].vtep;
+	for (uint32_t i = 1; i < failover_node_count(d->mesh); i++)
+		peers[plan->dp.director_count++] = d->mesh->nodes[i].vtep;
 	return pools;
 }
 
@@ -113,12 +104,12 @@ static void add_ways_in(const struct director *d, const struct pool *pool, const
 
 		if (vtep.s_addr == d->vtep.s_addr || !pool_is_directed_by(pool->told, node->id))
 			continue;
-		for (uint32_t i = 0; i < o->address_count + d->mesh.vip_count; i++)
-			dp_plan_add_via(
-			    plan, i < o->address_count ? (struct in_addr){o->addresses_be[i]} : d->mesh.vips[i - o->address_count],
-			    vtep);
+		for (uint32_t i = 0; i < o->address_count; i++)
+			dp_plan_add_via(plan, (struct in_addr){o->addresses_be[i]}, vtep);
+		for (uint32_t i = 0; i < d->mesh->vip_count; i++)
+			dp_plan_add_via(plan, d->mesh->vips[i], vtep);
 		dp_plan_add_vias6(plan, o->addresses6, o->address6_count, vtep);
-		dp_plan_add_vias6(plan, d->mesh.vips6.at, d->mesh.vips6.count, vtep);
+		dp_plan_add_vias6(plan, d->mesh->vips6.at, d->mesh->vips6.count, vtep);
 	}
 }
 
@@ -137,7 +128,7 @@ static struct dp_service join(struct dp_service servers, const struct dp_service
 /* The plan begins with the state's services. A node that does not direct one keeps it only for its tasks. */
 static void add_pools(struct director *d, struct dp_plan *plan)
 {
-	const struct dp_service *directed = d->checks ? plan_pools(d, plan) : NULL;
+	const struct dp_service *directed = d->supervisor ? plan_pools(d, plan) : NULL;
 	const struct pool *pool = d->pools;
 	uint32_t kept = 0;
 
@@ -153,9 +144,12 @@ static void add_pools(struct director *d, struct dp_plan *plan)
 		if (has_tasks(&s))
 			add_ways_in(d, pool, &s.balancing, plan);
 		if (pool->is_directed) {
-			plan->services[kept++] = has_tasks(&s) ? join(*directed, &s, pool->told->task_share) : *directed;
-			plan->services[kept - 1].is_handed_over = pool->leaves_at;
-			directed++;
+			struct dp_service servers = directed[pool->service];
+
+			if (has_tasks(&s))
+				servers = join(servers, &s, pool->told->task_share);
+			servers.is_handed_over = pool->leaves_at;
+			plan->services[kept++] = servers;
 		} else if (has_tasks(&s)) {
 			s.balancing = mesh_parts_beside_servers(&s);
 			s.balancing.announce = BALANCING_ANNOUNCE_NONE;
@@ -186,7 +180,7 @@ static void withhold_addresses(const struct director *d, struct dp_plan *plan)
 			announce_tally_add(others, &p->file->services->balancing);
 	plan->dp.withheld = others->addresses;
 	for (uint32_t i = 0; i < others->count; i++)
-		if (!is_directed_at(&d->mesh, others->addresses[i]))
+		if (!is_directed_at(d->mesh, others->addresses[i]))
 			others->addresses[plan->dp.withheld_count++] = others->addresses[i];
 }
 

@@ -3,16 +3,13 @@
 #include <errno.h>
 
 #include "agent/director/internal.h"
-#include "agent/static/targets.h"
+#include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/message_copy.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/sync_status.h"
 
-enum {
-	SLICE_NS = 20000000, /* then the loop gets a turn, for Raft's heartbeats */
-	HAND_OVER_MS = 6000,
-};
+enum { HAND_OVER_MS = 6000 };
 
 static bool is_listed(char *const *ids, size_t count, const char *id)
 {
@@ -56,7 +53,8 @@ static uint32_t add_node(struct mesh *mesh, const Fl__MeshNode *from)
 
 	while (node < mesh->nodes + mesh->node_count && node->vtep.s_addr != from->vtep)
 		node++;
-	mesh->node_count += node == mesh->nodes + mesh->node_count;
+	if (node == mesh->nodes + mesh->node_count)
+		mesh->node_count++;
 	*node = (struct static_node){.vtep.s_addr = from->vtep,
 				     .addresses = (struct in_addr *)from->addresses,
 				     .address_count = (uint32_t)from->n_addresses,
@@ -79,10 +77,11 @@ static void add_copiers(const struct director *d, const struct pool *pools, size
 	mesh->nodes[mesh->node_count++].vtep = d->vtep;
 	for (size_t n = 0; n < d->state->nodes.count; n++) {
 		const Fl__MeshNode *node = mesh_state_node_at(d->state, n);
-		struct static_service *s = mesh->services;
 		uint32_t index = MESH_NO_NODE;
 
-		for (const struct pool *p = pools; p < pools + count; s += p++->is_directed) {
+		for (const struct pool *p = pools; p < pools + count; p++) {
+			struct static_service *s = &mesh->services[p->service];
+
 			if (!p->is_directed || !pool_is_directed_by(p->told, node->id))
 				continue;
 			if (!is_copied_by(p->told, node->id) || !is_copied_by(p->told, d->node_id)) {
@@ -91,8 +90,10 @@ static void add_copiers(const struct director *d, const struct pool *pools, size
 			}
 			if (index == MESH_NO_NODE && mesh->node_count >= room)
 				continue;
-			index = index == MESH_NO_NODE ? add_node(mesh, node) : index;
-			s->idle_nodes &= index < 32 ? ~(1U << index) : ~0U;
+			if (index == MESH_NO_NODE)
+				index = add_node(mesh, node);
+			if (index < 32)
+				s->idle_nodes &= ~(1U << index);
 		}
 	}
 	for (uint32_t i = 0; mesh->node_count < 32 && i < mesh->service_count; i++)
@@ -116,38 +117,50 @@ static void add_spares(const struct director *d, const struct pool *pools, size_
 	mesh->spare_count = mesh->node_count - copiers;
 }
 
-/* 2: a source of the service; 1: maybe the gateway of its nat servers. */
-static int use_of(const struct static_service *s, struct ip_address floating)
-{
-	bool has_nat = s->forward == LB_FORWARD_NAT;
+/* A service's use for a floating address, from the weakest to the strongest. */
+enum use { USE_NONE, USE_MAYBE_AS_GATEWAY, USE_AS_SOURCE };
 
+static enum use use_of(const struct static_service *s, struct ip_address floating)
+{
+	if (mesh_sources_have(s->sources, s->source_count, floating))
+		return USE_AS_SOURCE;
+	if (s->forward == LB_FORWARD_NAT)
+		return USE_MAYBE_AS_GATEWAY;
 	for (uint32_t i = 0; i < s->backend_count; i++)
-		has_nat |= s->backends[i].forward == LB_FORWARD_NAT;
-	return mesh_sources_have(s->sources, s->source_count, floating) ? 2 : has_nat;
+		if (s->backends[i].forward == LB_FORWARD_NAT)
+			return USE_MAYBE_AS_GATEWAY;
+	return USE_NONE;
 }
 
-/* The list is the cluster's. This node leaves an address to other directors that have more use for it. */
+static bool others_have_more_use(const struct director *d, const struct pool *pools, size_t count, struct ip_address floating)
+{
+	enum use own = USE_NONE, others = USE_NONE;
+
+	for (const struct pool *p = pools; p < pools + count; p++) {
+		const enum use use = p->file ? use_of(p->file->services, floating) : USE_NONE;
+		enum use *strongest;
+
+		if (use == USE_NONE)
+			continue;
+		strongest = takes_part(d, p) ? &own : &others;
+		if (use > *strongest)
+			*strongest = use;
+	}
+	return others > own;
+}
+
+/* The list is the cluster's. */
 static void keep_own_floating(const struct director *d, const struct pool *pools, size_t count, struct mesh *mesh)
 {
 	uint32_t kept = 0;
 
-	for (uint32_t i = 0; i < mesh->floating_count; i++) {
-		int uses[2] = {0};
-
-		for (const struct pool *p = pools; p < pools + count; p++) {
-			const int use = p->file ? use_of(p->file->services, mesh->floating[i]) : 0;
-			const bool is_own = use && takes_part(d, p);
-
-			if (use > uses[is_own])
-				uses[is_own] = use;
-		}
-		if (uses[true] >= uses[false])
+	for (uint32_t i = 0; i < mesh->floating_count; i++)
+		if (!others_have_more_use(d, pools, count, mesh->floating[i]))
 			mesh->floating[kept++] = mesh->floating[i];
-	}
 	mesh->floating_count = kept;
 }
 
-int pools_compose(const struct director *d, const struct pool *pools, size_t count, struct mesh *mesh)
+int pools_compose(const struct director *d, struct pool *pools, size_t count, struct mesh *mesh)
 {
 	const struct mesh *settings = &(const struct mesh){0};
 
@@ -165,12 +178,14 @@ int pools_compose(const struct director *d, const struct pool *pools, size_t cou
 	if (!mesh->services || !mesh->nodes)
 		return -ENOMEM;
 	for (size_t i = 0; i < count; i++) {
+		struct static_service *s = &mesh->services[mesh->service_count];
+
+		pools[i].service = mesh->service_count;
 		if (!pools[i].is_directed || !pools[i].file)
 			continue;
-		mesh->services[mesh->service_count] = *pools[i].file->services;
-		mesh->services[mesh->service_count].has_spares = false;
-		mesh->services[mesh->service_count++].idle_nodes =
-		    takes_part(d, &pools[i]) ? ~1U : ~0U; /* this node is the first */
+		*s = *pools[i].file->services;
+		s->idle_nodes = takes_part(d, &pools[i]) ? ~1U : ~0U; /* this node is the first */
+		mesh->service_count++;
 	}
 	add_copiers(d, pools, count, mesh);
 	add_spares(d, pools, count, mesh);
@@ -183,104 +198,6 @@ void pools_decompose(struct mesh *mesh)
 	free(mesh->services);
 	free(mesh->nodes);
 	*mesh = (struct mesh){0};
-}
-
-/* The service's check, and then those of its entries. */
-static struct check_spec *check_at(const struct static_service *s, uint32_t i)
-{
-	return !i ? s->check : i <= s->backend_count ? s->backends[i - 1].check : s->named[i - 1 - s->backend_count].check;
-}
-
-static bool may_run(const char *directory, const char *program)
-{
-	size_t length = directory ? strlen(directory) : 0;
-
-	while (length && directory[length - 1] == '/')
-		length--;
-	return length && !strncmp(program, directory, length) && strrchr(program, '/') == program + length;
-}
-
-static int check_commands(const struct director *d, const struct check_spec *all, struct error *error)
-{
-	for (uint32_t i = 0; all && i <= all->more; i++) {
-		const struct check_request *r = &all[i].request;
-
-		if (r->type != CHECK_COMMAND)
-			continue;
-		if (!may_run(d->setup.check_commands, (const char *)r->command.bytes))
-			return error_set(
-			    error, -EPERM,
-			    "services[0]: its check may not run %.128s; start fairleadd with --check-commands DIR, and put the program there",
-			    r->command.bytes);
-		if (strcmp(r->user, CHECK_USER) != 0)
-			return error_set(error, -EPERM,
-					 "services[0]: in a cluster, a check's command runs as " CHECK_USER
-					 "; remove \"user\" and \"notify_user\"");
-	}
-	return 0;
-}
-
-int pool_check_checks(const struct director *d, const struct mesh *mesh, struct static_service *s, bool await_network,
-		      struct error *error)
-{
-	struct mesh alone = *mesh;
-
-	for (uint32_t i = 0; i <= s->backend_count + s->named_count; i++)
-		if (check_commands(d, check_at(s, i), error))
-			return error->code;
-	alone.services = s;
-	alone.service_count = 1;
-	return targets_validate(&alone, &d->host, await_network, error);
-}
-
-struct fitting {
-	const struct director *director;
-	struct pool *pool;
-	struct error logged;
-};
-
-/* A position in this node's mesh means nothing to the reader. */
-static void log_warning(void *context, struct error *warning)
-{
-	const struct fitting *f = context;
-	const struct error was = *warning;
-
-	if (!strncmp(was.message, "services[", strlen("services[")))
-		error_set(warning, was.code, "service %s%s", f->pool->file->services->name, strchr(was.message, ':'));
-	if (strcmp(warning->message, f->logged.message) != 0)
-		f->director->setup.log(f->director->setup.context, warning->message);
-}
-
-static void note_problem(void *context, struct error *warning)
-{
-	const struct fitting *f = context;
-
-	log_warning(context, warning);
-	if (!f->pool->problem.code)
-		f->pool->problem = *warning;
-}
-
-/* Other nodes may take what this one cannot, so it applies the rest. The data plane copes with a missing route by itself. */
-static void fit_pool(struct director *d, struct pool *pool, struct static_service *s)
-{
-	struct fitting fitting = {d, pool, pool->problem};
-	struct fit fit = {.mesh = &d->mesh, .host = &d->host, .await_network = true, .warn = note_problem, .context = &fitting};
-	struct error error;
-
-	pool->problem = (struct error){0};
-	pool->cannot_check = pool_check_checks(d, &d->mesh, s, true, &error);
-	if (pool->cannot_check)
-		note_problem(&fitting, &error);
-	for (uint32_t i = 0; pool->cannot_check && i <= s->backend_count + s->named_count; i++)
-		if (check_at(s, i))
-			check_spec_init(check_at(s, i), CHECK_NONE);
-	fit_remove_servers(&fit, s, 0);
-	resolver_expand(d->resolver, &fit, s);
-	fit.warn = log_warning;
-	if (!pool->cannot_check && fit_check_service(&fit, s, &error))
-		note_problem(&fitting, &error);
-	*pool->file->services = *s;
-	pool->is_fitted = d->has_new_servers = true;
 }
 
 static int add_id(char ***ids, size_t *count, const char *id)
@@ -322,7 +239,7 @@ static int follow_overrides(struct director *d, const Fl__MeshPool *old, const F
 	struct overrides decided = {0};
 	int err;
 
-	if (!old || !d->local.count || !strcmp(old->overrides ?: "", told->overrides ?: ""))
+	if (!old || !strcmp(old->overrides ?: "", told->overrides ?: ""))
 		return 0;
 	err = overrides_add_changed(&decided, old->overrides, told->overrides);
 	director_end_overrides(d, &decided);
@@ -330,33 +247,26 @@ static int follow_overrides(struct director *d, const Fl__MeshPool *old, const F
 	return err;
 }
 
-/* old: what the node had of it, or zeros. Fitting changes a file, so it is read again for each. */
+/* old: what the node had of it, or zeros. */
 static int take_pool(struct director *d, const Fl__MeshService *from, struct pool *old, struct pool *pool)
 {
-	const bool stays = old->file && from->pool->file && !strcmp(old->told->file, from->pool->file) &&
-			   !(old->is_fitted && (d->rereads || (d->retries && old->cannot_check) ||
-						(d->has_new_names && old->file->services->named_count)));
-
-	*pool = *old;
-	pool->id = strdup(from->id);
-	pool->told = message_copy(&from->pool->base);
-	pool->file = stays ? old->file : NULL;
-	pool->is_fitted &= stays;
-	old->file = stays ? NULL : old->file;
-	if (!stays && pool->told)
+	*pool = (struct pool){.id = strdup(from->id), .told = message_copy(&from->pool->base), .leaves_at = old->leaves_at};
+	if (!pool->id || !pool->told)
+		return -ENOMEM;
+	if (old->file && !strcmp(old->told->file, pool->told->file ?: ""))
+		pool->file = steal_ptr(&old->file);
+	else
 		pool_read(pool);
 	pool->is_directed = pool->file && pool_is_directed_by(from->pool, d->node_id);
-	if (!pool->id || !pool->told || hand_over(d, pool, old->is_directed))
+	if (hand_over(d, pool, old->is_directed))
 		return -ENOMEM;
 	if (follow_overrides(d, old->told, pool->told))
 		return -ENOMEM;
-	d->has_new_servers |= pool->is_directed != old->is_directed;
 	return overrides_parse(from->pool->overrides, &d->told);
 }
 
 void pools_clear(struct director *d)
 {
-	pools_decompose(&d->mesh);
 	for (size_t i = 0; i < d->pool_count; i++)
 		pool_free(&d->pools[i]);
 	free(d->pools);
@@ -367,7 +277,7 @@ void pools_clear(struct director *d)
 static int take_pools(struct director *d)
 {
 	struct pool *pools = calloc(d->state->services.count + 1, sizeof(*pools));
-	size_t count = 0, old = 0, kept = 0;
+	size_t count = 0, old = 0;
 	int err = pools ? 0 : -ENOMEM;
 
 	overrides_free(&d->told);
@@ -380,11 +290,8 @@ static int take_pools(struct director *d)
 		while (old < d->pool_count && strcmp(d->pools[old].id, from->id) < 0)
 			old++;
 		is_known = old < d->pool_count && !strcmp(d->pools[old].id, from->id);
-		kept += is_known;
 		err = take_pool(d, from, is_known ? &d->pools[old] : &(struct pool){0}, &pools[count++]);
 	}
-	d->has_new_servers |= kept != d->pool_count;
-	d->rereads = d->retries = d->has_new_names = false;
 	pools_clear(d);
 	d->pools = pools;
 	d->pool_count = count;
@@ -395,29 +302,17 @@ static int take_pools(struct director *d)
 
 int pools_follow(struct director *d)
 {
-	const size_t local_count = d->local.count;
-	int err = take_pools(d) ?: pools_compose(d, d->pools, d->pool_count, &d->mesh) ?: resolver_set(d->resolver, &d->mesh, true);
-	const uint64_t until = uv_hrtime() + SLICE_NS;
-	struct static_service *s = d->mesh.services;
+	struct mesh configured = {0};
+	struct error error;
+	int err = take_pools(d);
 
-	if (err || resolver_is_pending(d->resolver))
-		return err ?: -EAGAIN;
-	for (struct pool *p = d->pools; p < d->pools + d->pool_count; s += p++->is_directed) {
-		if (!p->is_directed || p->is_fitted)
-			continue;
-		fit_pool(d, p, s);
-		if (uv_hrtime() > until)
-			return -EAGAIN;
-	}
-	overrides_apply(&d->local, &d->mesh);
-	if (d->local.count != local_count)
-		(void)overrides_store(d->own_dir, &d->local, NULL);
-	if (!d->has_new_servers)
-		return 0;
-	dp_plan_free(&d->sources);
-	static_add_substitutes(&d->mesh, &d->host, &d->sources);
-	err = targets_set(d->checks, &d->mesh, &d->host, &(struct error){0});
-	d->has_new_servers = d->rereads = err; /* a check's program may have gone */
-	d->watched = 0;
+	if (!err)
+		err = pools_compose(d, d->pools, d->pool_count, &configured);
+	if (!err)
+		err = supervisor_follow(d->supervisor, &configured, &error);
+	if (!err)
+		supervisor_settle(d->supervisor);
+	d->mesh = supervisor_mesh(d->supervisor);
+	pools_decompose(&configured);
 	return err;
 }

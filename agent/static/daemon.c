@@ -20,15 +20,12 @@
 #include "control/base/watchdog.h"
 #include "dataplane/addresses.h"
 #include "dataplane/kernel/load/ownership.h"
-#include "dataplane/library/pace.h"
 #include "dataplane/library/run_file.h"
 
 struct daemon {
 	struct running running;
 	int signals, control; /* -1: not open */
-	bool stale;           /* a verdict has changed since the last commit */
-	bool refresh_failed, is_ready;
-	struct pace pace;
+	bool is_ready;
 	struct saving saving;
 	struct metrics_server *metrics;
 	struct binder *binder;
@@ -55,20 +52,12 @@ static int open_metrics(struct daemon *d)
 	return err;
 }
 
-/* A failed reload takes the checks back to their last checks_work, so a good one is followed by that call. */
-static void work_on_checks(struct daemon *d)
-{
-	if (d->running.checks && checks_work(d->running.checks))
-		d->stale = true;
-}
-
 static int reload(struct daemon *d, struct error *error)
 {
 	const int err = running_reload(&d->running, error);
 
 	if (!err)
 		saving_save_reload(&d->saving, d->running.options);
-	work_on_checks(d);
 	malloc_trim(0); /* libbpf and the parser have freed megabytes */
 	return err;
 }
@@ -121,21 +110,6 @@ static bool take_signal(struct daemon *d)
 	return false;
 }
 
-/* The first change is applied at once, and those within the pause together. A failure is logged once and retried. */
-static void refresh_if_due(struct daemon *d)
-{
-	struct error error = {0};
-
-	if (!d->stale || pace_left_ms(&d->pace))
-		return;
-	pace_begin(&d->pace);
-	d->stale = running_refresh(&d->running, &error) != 0;
-	pace_end(&d->pace, d->stale);
-	if (d->stale && !d->refresh_failed)
-		static_log("%s", error.message);
-	d->refresh_failed = d->stale;
-}
-
 /* keepalived or a routing daemon that starts after this unit then attracts no traffic too early. */
 static void tell_if_ready(struct daemon *d)
 {
@@ -156,20 +130,10 @@ static int earlier_ms(int one_ms, int other_ms)
 	return one_ms;
 }
 
-/* -1: until an event. */
-static int sleep_ms(const struct daemon *d)
-{
-	const int limit_ms = earlier_ms(watchdog_sleep_ms(), binder_sleep_ms(d->binder));
-
-	if (!d->stale)
-		return limit_ms;
-	return earlier_ms(limit_ms, pace_left_ms(&d->pace));
-}
-
 /* 0 when a signal ended it. */
 static int run(struct daemon *d)
 {
-	enum { SIGNALS, CONTROL, LIBRARY, CHECKS, NAMES, COUNT };
+	enum { SIGNALS, CONTROL, LIBRARY, COUNT };
 	struct running *r = &d->running;
 	const int err = watchdog_start();
 
@@ -182,24 +146,16 @@ static int run(struct daemon *d)
 		    [SIGNALS] = {.fd = d->signals, .events = POLLIN},
 		    [CONTROL] = {.fd = d->control, .events = POLLIN},
 		    [LIBRARY] = {.fd = fairlead_fd(r->lb), .events = POLLIN},
-		    [CHECKS] = {.fd = r->checks ? checks_fd(r->checks) : -1, .events = POLLIN},
-		    [NAMES] = {.fd = resolver_fd(r->resolver), .events = POLLIN},
 		};
 
 		watchdog_expect(WATCHDOG_LOOP, WATCHDOG_TURN);
 		tell_if_ready(d);
-		if (poll(fds, COUNT, sleep_ms(d)) < 0 && errno != EINTR)
+		if (poll(fds, COUNT, earlier_ms(watchdog_sleep_ms(), binder_sleep_ms(d->binder))) < 0 && errno != EINTR)
 			return -errno;
 		/* Each event may lead to a commit, on this thread. */
 		watchdog_expect(WATCHDOG_LOOP, WATCHDOG_LONG_WORK);
-		if ((fds[LIBRARY].revents && running_work(r)) || fds[CHECKS].revents)
-			work_on_checks(d);
-		if ((fds[LIBRARY].revents || fds[NAMES].revents) && running_follow_names(r)) {
-			work_on_checks(d);
-			d->stale = true;
+		if (fds[LIBRARY].revents && (running_work(r) & FAIRLEAD_NAMES_CHANGED))
 			saving_save(&d->saving, r->options);
-		}
-		refresh_if_due(d);
 		binder_retry(d->binder);
 		saving_retry(&d->saving, r->options);
 		if (fds[SIGNALS].revents && !take_signal(d))
@@ -254,7 +210,6 @@ int static_daemon_run(const struct static_options *options, struct binder *binde
 			static_log("%s; `fairlead drain` and `reload` will not work", error.message);
 		saving_save_reload(&d.saving, options);
 		malloc_trim(0);
-		work_on_checks(&d);
 		err = run(&d);
 	}
 	metrics_server_stop(d.metrics);

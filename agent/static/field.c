@@ -9,8 +9,6 @@
 #include "lbtables/lb_limits.h"
 #include "lbtables/lb_types.h"
 
-const char *const mesh_state_names[] = {[DP_ACTIVE] = "active", [DP_DRAIN] = "drain", [DP_DOWN] = "down", NULL};
-
 int mesh_field_port(const struct json_place *place, uint16_t *port)
 {
 	static const struct json_range range = {.min = 1, .max = UINT16_MAX, .noun = "a port"};

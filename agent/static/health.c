@@ -137,14 +137,3 @@ int mesh_health_finish(const struct static_service *service, struct error *error
 	}
 	return 0;
 }
-
-const struct dp_port *mesh_health_port(const struct static_service *service, const struct check_spec *spec)
-{
-	const enum check_type type = spec ? spec->request.type : CHECK_NONE;
-	const int protocol = type == CHECK_DNS || type == CHECK_UDP ? IPPROTO_UDP : IPPROTO_TCP;
-
-	for (uint32_t i = 0; i < service->port_count && type != CHECK_COMMAND && type != CHECK_PING; i++)
-		if (service->ports[i].protocol == protocol)
-			return &service->ports[i];
-	return service->ports;
-}

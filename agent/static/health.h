@@ -12,9 +12,6 @@
  */
 int mesh_health_read(const struct json_place *place, const struct check_spec *service, struct check_spec **spec);
 
-/* The port that a server's check goes to by default: the service's first of the check's protocol,
- * else its first. spec may be NULL. */
-const struct dp_port *mesh_health_port(const struct static_service *service, const struct check_spec *spec);
 /* Call it once, when all of the service's checks are read. The message begins with a position in the service. */
 int mesh_health_finish(const struct static_service *service, struct error *error);
 #endif

@@ -13,19 +13,6 @@ enum {
 	LIST_TEXT_MAX = 384,
 };
 
-struct json_shown json_shown(const char *text)
-{
-	struct json_shown shown;
-	const size_t room = sizeof(shown.text) - sizeof("...");
-	size_t i;
-
-	/* Escape sequences must not reach a terminal by way of a message. */
-	for (i = 0; i < room && text[i]; i++)
-		shown.text[i] = isprint((unsigned char)text[i]) ? text[i] : '?';
-	strcpy(shown.text + i, text[i] ? "..." : "");
-	return shown;
-}
-
 struct json_place json_place_root(json_t *document, const char *file, struct error *error)
 {
 	return (struct json_place){.key = file, .value = document, .error = error};

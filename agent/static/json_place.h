@@ -15,6 +15,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "control/base/json_file.h"
 #include "lbtables/error.h"
 
 struct json_place {
@@ -31,12 +32,6 @@ struct json_range {
 	const char *noun; /* "a port" */
 	const char *hint; /* put after the bounds; may be NULL */
 };
-
-/* Foreign text made fit for a message: printable and short. Use as json_shown(text).text. */
-struct json_shown {
-	char text[48];
-};
-struct json_shown json_shown(const char *text);
 
 struct json_place json_place_root(json_t *document, const char *file, struct error *error);
 struct json_place json_place_member(const struct json_place *object, const char *key);

@@ -15,11 +15,6 @@
 #include "control/base/json_file.h"
 #include "lbtables/lb_limits.h"
 
-static void mesh_release(struct mesh **mesh)
-{
-	mesh_free(*mesh);
-}
-
 static void document_release(json_t **document)
 {
 	json_decref(*document);
@@ -226,19 +221,17 @@ static int read_mesh(struct mesh *mesh, const struct json_place *root, const cha
 
 static int read_and_check(const struct json_place *root, const char *node, const char *uplink, bool in_cluster, struct mesh **mesh)
 {
-	__attribute__((cleanup(mesh_release))) struct mesh *read = calloc(1, sizeof(*read));
-	const int rc = read ? read_mesh(read, root, node, uplink, in_cluster) : 0;
-	bool lacks_memory = !read;
+	AUTO_MESH struct mesh *read = calloc(1, sizeof(*read));
 	struct error fault;
+	int rc;
 
+	if (!read)
+		return json_place_error(root, -ENOMEM, "not enough memory to read it");
+	rc = read_mesh(read, root, node, uplink, in_cluster);
 	if (rc < 0)
 		return rc;
-	if (read && mesh_check(read, &fault))
+	if (mesh_check(read, &fault))
 		return json_place_error(root, fault.code, "%s", fault.message);
-	for (uint32_t i = 0; !lacks_memory && i < read->service_count; i++)
-		lacks_memory = mesh_servers_set_names_aside(&read->services[i]);
-	if (lacks_memory)
-		return json_place_error(root, -ENOMEM, "not enough memory to read it");
 	*mesh = read;
 	read = NULL;
 	return 0;

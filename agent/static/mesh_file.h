@@ -12,15 +12,11 @@
 
 enum { MESH_FILE_BYTES_MAX = 64 << 20 };
 
-/* "active", "drain", "down"; ends with NULL. */
-extern const char *const mesh_state_names[];
-
-/* NULL: none. */
-static inline const struct check_spec *mesh_server_check(const struct static_service *service,
-							 const struct static_backend *server)
+static inline void mesh_release(struct mesh **mesh)
 {
-	return server->check ? server->check : service->check;
+	mesh_free(*mesh);
 }
+#define AUTO_MESH __attribute__((cleanup(mesh_release)))
 
 /*
  * Reads and checks the whole file. node and uplink (either may be NULL) come before what the file

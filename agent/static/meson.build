@@ -5,11 +5,9 @@ mesh_file_lib = static_library('mesh_file',
   dependencies: mesh_file_deps)
 mesh_file_dep = declare_dependency(link_with: mesh_file_lib, dependencies: mesh_file_deps)
 static_control_dep = declare_dependency(link_with: static_library('static_control', 'control.c', dependencies: base_dep))
-overrides_dep = declare_dependency(dependencies: [mesh_file_dep, library_dep],
-  link_with: static_library('overrides', 'overrides.c', dependencies: [mesh_file_dep, library_dep]))
-static_mode_deps = [overrides_dep, resolver_dep, checks_dep, library_dep, metrics_dep, static_control_dep, version_dep]
+static_mode_deps = [mesh_file_dep, supervisor_dep, library_dep, metrics_dep, static_control_dep, version_dep]
 static_mode_lib = static_library('static_mode',
-  'daemon.c', 'journal.c', 'mode.c', 'running.c', 'saving.c', 'stage.c', 'targets.c',
+  'agent.c', 'daemon.c', 'journal.c', 'mode.c', 'running.c', 'saving.c', 'stage.c',
   dependencies: static_mode_deps)
 static_mode_dep = declare_dependency(link_with: static_mode_lib, dependencies: static_mode_deps)
 configure_file(input: 'fairlead-balancer.service.in', output: 'fairlead-balancer.service',

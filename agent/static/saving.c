@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "agent/network/access_file.h"
+#include "agent/resolver/resolver.h"
 #include "agent/static/running.h"
+#include "agent/supervisor/overrides.h"
 #include "control/base/durable.h"
 #include "control/base/kept_file.h"
 #include "dataplane/clock.h"

@@ -122,6 +122,35 @@ static int read_host(const struct json_place *address, const struct json_place *
 	return server->name ? 0 : json_place_error(address, -ENOMEM, "not enough memory to read it");
 }
 
+int mesh_servers_read_name(struct static_backend *server, struct error *error)
+{
+	const struct json_shown shown = json_shown(server->name);
+	struct host_port at;
+
+	if (!host_is_name(server->name) || !host_port_parse(server->name, &at))
+		return error_set(error, -EINVAL,
+				 "backends[%u].name: \"%s\" is no name in DNS; use the fields address and port for those",
+				 server->position, shown.text);
+	if (name_is_srv(at.host) && server->port)
+		return error_set(error, -EINVAL, "backends[%u].port: the SRV records of %s have the ports; leave it 0",
+				 server->position, shown.text);
+	memcpy(server->name, at.host, strlen(at.host) + 1);
+	return 0;
+}
+
+/* The library takes a check as text. */
+static int read_check(const struct json_place *place, const struct check_spec *of_service, struct check_spec **spec, char **text)
+{
+	const int rc = mesh_health_read(place, of_service, spec);
+
+	if (rc < 0 || !json_place_given(place))
+		return rc;
+	*text = json_dumps(place->value, JSON_COMPACT);
+	if (!*text)
+		return json_place_error(place, -ENOMEM, "not enough memory to read it");
+	return 0;
+}
+
 static int read_server(const struct json_place *place, const struct static_service *service, struct static_backend *server)
 {
 	static const char *const keys[] = {"address", "port",   "weight",          "state", "forward",
@@ -142,7 +171,7 @@ static int read_server(const struct json_place *place, const struct static_servi
 	if (rc == 0)
 		rc = read_limits(place, server);
 	if (rc == 0)
-		rc = mesh_health_read(&check, service->check, &server->check);
+		rc = read_check(&check, service->check, &server->check, &server->check_text);
 	return rc;
 }
 
@@ -156,6 +185,7 @@ static int read_servers(const struct json_place *place, struct static_service *s
 		struct static_backend *server = &service->backends[i];
 
 		server->node = MESH_NO_NODE;
+		server->position = (uint32_t)i;
 		server->forward = service->forward;
 		rc = read_server(&item, service, server);
 	}
@@ -233,23 +263,6 @@ static int refuse_mesh_options(const struct json_place *place, const struct stat
 					   : refuse_keys(place, cookies, MESH_SERVERS_NO_COOKIES);
 }
 
-int mesh_servers_set_names_aside(struct static_service *s)
-{
-	uint32_t names = 0, kept = 0;
-
-	for (uint32_t i = 0; i < s->backend_count; i++)
-		names += s->backends[i].name != NULL;
-	if (!names)
-		return 0;
-	s->named = calloc(names, sizeof(*s->named));
-	if (!s->named)
-		return -ENOMEM;
-	for (uint32_t i = 0; i < s->backend_count; i++)
-		*(s->backends[i].name ? &s->named[s->named_count++] : &s->backends[kept++]) = s->backends[i];
-	s->backend_count = kept;
-	return 0;
-}
-
 int mesh_servers_read(const struct json_place *place, struct static_service *service)
 {
 	const struct json_place check = json_place_member(place, "check");
@@ -262,7 +275,7 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 	service->forward = LB_FORWARD_FULLNAT;
 	rc = read_forward(place, &service->forward) ?: read_options(place, &service->server_options);
 	if (rc == 0)
-		rc = mesh_health_read(&check, NULL, &service->check);
+		rc = read_check(&check, NULL, &service->check, &service->check_text);
 	if (rc == 0)
 		rc = read_servers(&backends, service);
 	if (rc == 0 && json_place_given(&sources))

@@ -13,8 +13,8 @@
 int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struct static_service *service);
 /* The service's ports and options must have been read. mesh_free frees the result, after an error too. */
 int mesh_servers_read(const struct json_place *place, struct static_service *service);
-/* Once the rules have seen them: moves the entries with a name from backends to named. 0 or -ENOMEM. */
-int mesh_servers_set_names_aside(struct static_service *service);
+/* Checks the name that the library's caller has given, and puts it in small letters. The message begins with "backends[". */
+int mesh_servers_read_name(struct static_backend *server, struct error *error);
 /* A "timeouts" object, of a service or of the file. */
 int mesh_servers_read_timeouts(const struct json_place *place, uint32_t *tcp_s, uint32_t *udp_s);
 #endif

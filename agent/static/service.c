@@ -136,6 +136,7 @@ static int read_backends(struct mesh_service_reader *reader, const struct json_p
 		service->backend_count = (uint32_t)count;
 	for (size_t i = 0; i < count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
+		service->backends[i].position = (uint32_t)i;
 		rc = read_backend(reader, &item, &service->backends[i]);
 	}
 	return rc;
@@ -194,6 +195,10 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 	if (!reader->in_cluster && json_place_given(&constraints))
 		return json_place_error(&constraints, -EINVAL,
 					"chooses among a cluster's nodes; remove it, or give the file to `fairlead apply`");
+	rc = json_place_room(place, 1, sizeof(*service->owners), &service->owners);
+	if (rc < 0)
+		return rc;
+	*service->owners = 1;
 	mesh_balancing_keys(keys);
 	rc = json_place_object(place, keys);
 	if (rc == 0)

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/static/stage.h"
 
-#include "agent/static/targets.h"
 #include "dataplane/library/abi.h"
 #include "dataplane/library/describe.h"
 
@@ -25,15 +24,5 @@ int stage_mesh(struct fairlead *lb, const struct mesh *mesh)
 			  ?: fairlead_nodes_set(lb, nodes, mesh->node_count, library_describe_self(mesh));
 	for (uint32_t i = 0; i < mesh->service_count && !err; i++)
 		err = stage_service(lb, mesh, &mesh->services[i]);
-	return err;
-}
-
-int stage_verdicts(struct fairlead *lb, struct mesh *mesh, const struct checks *checks, bool all)
-{
-	int err = 0;
-
-	for (uint32_t i = 0; i < mesh->service_count && !err; i++)
-		if (targets_take_verdicts(&mesh->services[i], checks) || all)
-			err = stage_service(lb, mesh, &mesh->services[i]);
 	return err;
 }

@@ -2,12 +2,9 @@
 #ifndef FL_AGENT_STATIC_STAGE_H
 #define FL_AGENT_STATIC_STAGE_H
 /* Hands a mesh file to libfairlead, through its public functions. Errors are the library's (fairlead_last_error). */
-#include "agent/checks/checks.h"
 #include "agent/static/mesh_file.h"
 #include "dataplane/library/fairlead.h"
 
 /* Replaces the whole configuration. Services keep the file's order, so the library's errors have the file's positions. */
 int stage_mesh(struct fairlead *lb, const struct mesh *mesh);
-/* Copies the verdicts into the mesh, and stages the services in which one has changed; or all, for overrides. */
-int stage_verdicts(struct fairlead *lb, struct mesh *mesh, const struct checks *checks, bool all);
 #endif

@@ -13,6 +13,19 @@
 
 #include "control/base/utf16.h"
 
+struct json_shown json_shown(const char *text)
+{
+	struct json_shown shown;
+	const size_t room = sizeof(shown.text) - sizeof("...");
+	size_t i;
+
+	/* Escape sequences must not reach a terminal by way of a message. */
+	for (i = 0; i < room && text[i]; i++)
+		shown.text[i] = isprint((unsigned char)text[i]) ? text[i] : '?';
+	strcpy(shown.text + i, text[i] ? "..." : "");
+	return shown;
+}
+
 struct json_file_name json_file_name(const char *path)
 {
 	struct json_file_name name;

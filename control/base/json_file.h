@@ -25,6 +25,12 @@ struct json_file_name {
 };
 struct json_file_name json_file_name(const char *path);
 
+/* Foreign text made fit for a message: printable and short. Use as json_shown(text).text. */
+struct json_shown {
+	char text[48];
+};
+struct json_shown json_shown(const char *text);
+
 /* Reads at most bytes_max + 1 bytes, whatever the path is. The caller frees *bytes. */
 int json_file_read(const char *path, size_t bytes_max, char **bytes, size_t *length,
 		   struct error *error);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "dataplane/library/failover.h"
+#include "dataplane/library/position.h"
 #include "dataplane/library/rules.h"
 #include "lbtables/announce/announce.h"
 #include "lbtables/lb_types6.h"
@@ -254,13 +255,12 @@ static int check_ports(const struct mesh *mesh, struct error *error)
 	later = claims_conflict(&claims, mesh, NULL, &earlier);
 	if (!later)
 		return 0;
-	return error_set(
-	    error, -EINVAL,
-	    "services[%u].ports[%u]: published port %u/%s is already used by service "
-	    "\"%s\" (services[%u]); publish another",
-	    later->outer, later->inner, (unsigned int)(later->key & 0xffff),
-	    (uint8_t)(later->key >> 16) == IPPROTO_UDP ? "udp" : "tcp", mesh->services[earlier->outer].name,
-	    earlier->outer);
+	return mesh_refuse(mesh, &mesh->services[later->outer], error,
+			   ".ports[%u]: published port %u/%s is already used by service "
+			   "\"%s\" (%s); publish another",
+			   later->inner, (unsigned int)(later->key & 0xffff),
+			   (uint8_t)(later->key >> 16) == IPPROTO_UDP ? "udp" : "tcp", mesh->services[earlier->outer].name,
+			   mesh_position(mesh, &mesh->services[earlier->outer]).text);
 }
 
 static bool is_answered(const struct mesh *mesh, struct ip_address address)
@@ -284,7 +284,7 @@ static int check_service_addresses(const struct mesh *mesh, struct error *error)
 
 		announce_tally_add(&announced, options);
 		if (announce_tally_check(&announced, mesh->node_count ?: 1, &problem))
-			return error_set(error, -EINVAL, "services[%u].addresses: %s", i, problem.message);
+			return mesh_refuse(mesh, &mesh->services[i], error, ".addresses: %s", problem.message);
 		for (uint32_t a = 0; mesh->node_count && !options->announce && a < options->address_count + options->address6_count;
 		     a++) {
 			const struct ip_address address = a < options->address_count
@@ -292,10 +292,10 @@ static int check_service_addresses(const struct mesh *mesh, struct error *error)
 							      : ip_address_of6(options->addresses6[a - options->address_count]);
 
 			if (!is_answered(mesh, address))
-				return error_set(error, -EINVAL,
-						 "services[%u].addresses: no node answers at %s; add it to "
-						 "vips or to a node's addresses",
-						 i, ip_address_text(address).text);
+				return mesh_refuse(mesh, &mesh->services[i], error,
+						   ".addresses: no node answers at %s; add it to "
+						   "vips or to a node's addresses",
+						   ip_address_text(address).text);
 		}
 	}
 	return 0;
@@ -316,14 +316,15 @@ static int check_ipv6(const struct mesh *mesh, struct error *error)
 		if (!is_published_in(mesh, &mesh->services[i], BALANCING_IPV6))
 			continue;
 		if (!has_address)
-			return error_set(error, -EINVAL,
-					 "services[%u]: is published in IPv6, but no node has an IPv6 address; add one to "
-					 "a node's addresses or to vips, or set \"families\": [\"ipv4\"]", i);
+			return mesh_refuse(mesh, &mesh->services[i], error,
+					   ": is published in IPv6, but no node has an IPv6 address; add one to "
+					   "a node's addresses or to vips, or set \"families\": [\"ipv4\"]");
 		if (narrow && !mesh->services[i].has_servers)
 			return error_set(error, -EINVAL,
-					 "nodes[%td].mtu: %u is too small for IPv6, in which services[%u] is published; raise "
+					 "nodes[%td].mtu: %u is too small for IPv6, in which %s is published; raise "
 					 "it to %u, or set \"families\": [\"ipv4\"]",
-					 narrow - mesh->nodes, narrow->mtu, i, LB_MTU6_MIN + lb_outer_length(narrow->vtep.s_addr));
+					 narrow - mesh->nodes, narrow->mtu, mesh_position(mesh, &mesh->services[i]).text,
+					 LB_MTU6_MIN + lb_outer_length(narrow->vtep.s_addr));
 	}
 	return 0;
 }
@@ -448,11 +449,9 @@ static int check_backends(const struct mesh *mesh, const struct backend_rule *ru
 	later = claims_conflict(claims, mesh, rule->agree, &earlier);
 	if (!later)
 		return 0;
-	return error_set(error, -EINVAL,
-			 "services[%u].backends[%u].%s: %s %s (services[%u].backends[%u]); %s",
-			 later->outer, later->inner, rule->field,
-			 ip_address_text(claim_backend(mesh, later)->address).text, rule->fault,
-			 earlier->outer, earlier->inner, rule->cure);
+	return mesh_refuse(mesh, &mesh->services[later->outer], error, ".backends[%u].%s: %s %s (%s.backends[%u]); %s",
+			   later->inner, rule->field, ip_address_text(claim_backend(mesh, later)->address).text, rule->fault,
+			   mesh_position(mesh, &mesh->services[earlier->outer]).text, earlier->inner, rule->cure);
 }
 
 bool mesh_names_frontend6(const struct mesh *mesh)

@@ -10,56 +10,37 @@
 #include "dataplane/library/convert.h"
 #include "dataplane/library/fit.h"
 #include "dataplane/library/handle.h"
+#include "dataplane/library/position.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/mesh_parts.h"
 #include "dataplane/rehearsal.h"
-
-#define SERVICES "services["
-
-/* The rules give a service's index. That is its position in a file, but other callers know it by its name. */
-static void locate(const struct fairlead *lb, struct error *error)
-{
-	const struct error was = *error;
-	const char *rest = was.message, *at;
-	char *end;
-	size_t length = 0;
-
-	if (lb->file) {
-		if (!strncmp(rest, SERVICES, strlen(SERVICES)))
-			error_set(error, was.code, "%s: %s", lb->file, was.message);
-		return;
-	}
-	while ((at = strstr(rest, SERVICES)) && length < sizeof(error->message)) {
-		const unsigned long index = strtoul(at + strlen(SERVICES), &end, 10);
-
-		if (*end != ']' || index >= library_newest(lb)->service_count)
-			break;
-		length += (size_t)snprintf(error->message + length, sizeof(error->message) - length, "%.*s" SERVICES "\"%s\"",
-					   (int)(at - rest), rest, library_newest(lb)->services[index].name);
-		rest = end;
-	}
-	if (length < sizeof(error->message))
-		snprintf(error->message + length, sizeof(error->message) - length, "%s", rest);
-}
 
 static void warn(void *context, struct error *warning)
 {
 	const struct fairlead *lb = context;
 	char line[sizeof(warning->message) + sizeof("warning: ")];
 
-	locate(lb, warning);
 	snprintf(line, sizeof(line), "warning: %s", warning->message);
 	if (lb->log.write)
 		lb->log.write(lb->log.context, line);
 }
 
+/* Static mode's may change with each file. */
+static void take_limits(struct fairlead *lb, const struct mesh *mesh)
+{
+	if (!lb->file)
+		return;
+	lb->dp_options.flows = mesh->flows_max;
+	lb->dp_options.slots = mesh->slots_max;
+	lb->dp_options.backends = mesh->backends_max;
+}
+
 static int make_plan(struct fairlead *lb, const struct mesh *mesh, struct dp_plan *plan, bool *has_small_rings, struct error *error)
 {
+	take_limits(lb, mesh);
 	if (static_mesh_make(mesh, &lb->host, plan))
 		return error_set(error, -ENOMEM, "out of memory");
 	*has_small_rings = mesh_parts_size_rings(plan->services, plan->dp.service_count, lb->dp_options.slots);
-	for (uint32_t i = 0; lb->agent && i < mesh->service_count; i++)
-		library_agent->mark_failed(lb, &mesh->services[i], &plan->services[i]);
 	return 0;
 }
 
@@ -111,6 +92,7 @@ static int ask_driver(struct fairlead *lb, const struct mesh *mesh, struct error
 static int check(struct fairlead *lb, struct error *error)
 {
 	const struct mesh *mesh = library_newest(lb);
+	int err;
 
 	if (mesh->node_count > 1 && !mesh->has_key)
 		return error_set(error, -EINVAL,
@@ -118,11 +100,17 @@ static int check(struct fairlead *lb, struct error *error)
 				 "of them the same key");
 	for (uint32_t i = 0; !lb->outliers && i < mesh->service_count; i++)
 		if (mesh->services[i].balancing.eject_after)
-			return error_set(error, -EINVAL,
-					 SERVICES "%u].eject: FAIRLEAD_MODE_IN_PROCESS cannot probe backends; remove it, "
-						  "and set a failing server's state yourself",
-					 i);
-	return mesh_check(mesh, error) ?: library_read_addresses(lb, error) ?: ask_driver(lb, mesh, error) ?: library_agent ? library_agent->validate(lb, mesh, error) : 0;
+			return mesh_refuse(mesh, &mesh->services[i], error,
+					   ".eject: FAIRLEAD_MODE_IN_PROCESS cannot probe backends; remove it, "
+					   "and set a failing server's state yourself");
+	err = mesh_check(mesh, error);
+	if (!err)
+		err = library_read_addresses(lb, error);
+	if (!err)
+		err = ask_driver(lb, mesh, error);
+	if (!err && library_agent)
+		err = library_agent->validate(lb, mesh, error);
+	return err;
 }
 
 int fairlead_check(struct fairlead *lb)
@@ -130,10 +118,8 @@ int fairlead_check(struct fairlead *lb)
 	LIBRARY_CALL(lb);
 	struct error error;
 
-	if (check(lb, &error)) {
-		locate(lb, &error);
+	if (check(lb, &error))
 		return library_fail(&error);
-	}
 	lb->unchecked = false;
 	return 0;
 }
@@ -150,12 +136,18 @@ static int draw_key(struct fairlead *lb, struct error *error)
 	return 0;
 }
 
-int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *error)
+int library_write(struct fairlead *lb, const struct mesh *configured, struct error *error)
 {
+	const struct mesh *mesh = library_in_force(lb, configured);
 	struct dp_applied applied = {0};
 	struct dp_plan m;
 	int err = mesh->has_key ? 0 : draw_key(lb, error);
 
+	for (uint32_t i = 0; lb->agent && i < mesh->service_count; i++)
+		(void)library_agent->update(lb, i);
+	lb->agent_news = 0;
+	lb->stale = true;
+	take_limits(lb, mesh);
 	if (!err)
 		err = library_attach(lb, mesh, error) ?: make_plan(lb, mesh, &m, &lb->has_small_rings, error);
 	if (err)
@@ -177,11 +169,45 @@ int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *er
 	return err;
 }
 
+static bool has_names(const struct mesh *in_force)
+{
+	for (uint32_t i = 0; i < in_force->service_count; i++)
+		if (in_force->services[i].named_count)
+			return true;
+	return false;
+}
+
+/* The check has not seen the servers of names. */
+static int rehearse_names(struct fairlead *lb, const struct mesh *configured, struct error *error)
+{
+	const struct mesh *mesh = library_in_force(lb, configured);
+	AUTO_PLAN struct dp_plan plan = {0};
+
+	if (!has_names(mesh))
+		return 0;
+	if (make_plan(lb, mesh, &plan, &(bool){0}, error))
+		return error->code;
+	return rehearse(lb, &plan.dp, error);
+}
+
+int library_refresh(struct fairlead *lb, struct error *error)
+{
+	if (library_write_updates(lb)) {
+		lb->agent_news = 0;
+		return 0;
+	}
+	lb->stale = true;
+	if ((lb->agent_news & LIBRARY_NEW_SERVERS) && rehearse_names(lb, lb->committed, error))
+		return error->code;
+	return library_write(lb, lb->committed, error);
+}
+
 void library_follow_outliers(struct fairlead *lb)
 {
 	AUTO_PLAN struct dp_plan m = {0};
 
-	lb->outliers_are_stale = make_plan(lb, lb->committed, &m, &(bool){0}, NULL) || outliers_watch(lb->outliers, &m.dp);
+	lb->outliers_are_stale =
+	    make_plan(lb, library_in_force(lb, lb->committed), &m, &(bool){0}, NULL) || outliers_watch(lb->outliers, &m.dp);
 	if (!lb->stale)
 		outliers_applied(lb->outliers);
 }
@@ -206,11 +232,10 @@ static int write_newest(struct fairlead *lb, bool is_partial, bool needs_check, 
 		return 0;
 	if (!err && needs_check)
 		err = check(lb, error);
-	if (err) {
-		locate(lb, error);
+	if (!err)
+		err = rehearse_names(lb, library_newest(lb), error);
+	if (err)
 		return err;
-	}
-	lb->stale = true;
 	return library_write(lb, library_newest(lb), error);
 }
 

@@ -248,9 +248,12 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	to->server_options.flags |= failover_port_share(mesh, from);
 	to->idle_directors = failover_idle_peers(mesh, from);
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
-		servers[to->server_count++] = server_of(host, from, &from->backends[i]);
+		servers[i] = server_of(host, from, &from->backends[i]);
 	if (servers)
 		mark_directors(mesh, from, servers);
+	for (uint32_t i = 0; servers && i < from->backend_count; i++)
+		if (!mesh_is_name(&from->backends[i]))
+			servers[to->server_count++] = servers[i];
 	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {
 		if (!takes_source(mesh, host, from, *a, &plan->dp))
 			continue;

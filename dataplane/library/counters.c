@@ -40,7 +40,7 @@ int fairlead_status_get(struct fairlead *lb, struct fairlead_status *status)
 	made.hook_reason = memcpy(lb->hook_reason, pinned.reason, sizeof(lb->hook_reason));
 	made.awaits_flows = !lb->host.unknown && failover_sync_port(lb->committed) && dp_sync_read(lb->dp_options.pin_dir, &sync) &&
 			    sync.awaits_flows;
-	made.description = lb->ops->describe(lb->dp) ?: "";
+	made.description = library_description(lb);
 	library_copy_out(status, 0, &made, sizeof(made));
 	return 0;
 }
@@ -157,22 +157,6 @@ static int index_servers(struct fairlead *lb, const struct lb_director_tables *t
 	return 0;
 }
 
-/* With nat the error may concern one client alone. */
-bool library_server_refuses(struct fairlead *lb, struct ip_address address, uint16_t port)
-{
-	return !open_view(lb) && library_tables_refuse(&lb->view_ops->tables(lb->view)->director, address, port);
-}
-
-bool library_tables_refuse(const struct lb_director_tables *t, struct ip_address address, uint16_t port)
-{
-	for (uint32_t id = 1; t->director && id < t->server_count; id++)
-		if (LB_ONCE(t->servers[id].refusal) >> 16 == htons(port) && t->servers[id].forward == LB_FORWARD_FULLNAT &&
-		    t->servers[id].state != LB_SERVER_FREE &&
-		    ip_address_equals(ip_address_of6(director_server_address(&t->servers[id])), address))
-			return true;
-	return false;
-}
-
 static int count_servers(struct fairlead *lb, const struct static_service *s, struct fairlead_counters *each)
 {
 	const struct lb_director_tables *t = &lb->view_ops->tables(lb->view)->director;
@@ -257,6 +241,39 @@ static int count_namespaces(struct fairlead *lb, const struct static_service *s,
 	return err;
 }
 
+int library_count(struct fairlead *lb, const struct static_service *s, struct fairlead_counters *each)
+{
+	int err = open_view(lb);
+
+	if (err)
+		return err;
+	err = s->has_servers ? count_servers(lb, s, each) : count_namespaces(lb, s, each);
+	return err ? unreadable(err) : 0;
+}
+
+/* The size is followed by nothing but 64-bit counters. */
+static void add_counters(struct fairlead_counters *sum, const struct fairlead_counters *more)
+{
+	for (size_t at = offsetof(struct fairlead_counters, connections); at < sizeof(*sum); at += sizeof(uint64_t))
+		*(uint64_t *)((char *)sum + at) += *(const uint64_t *)((const char *)more + at);
+}
+
+/* An entry with a name gets the sum of its servers. */
+static int count_entries(struct fairlead *lb, const struct static_service *committed, struct fairlead_counters *entries)
+{
+	const struct static_service *s = &library_in_force(lb, lb->committed)->services[committed - lb->committed->services];
+	struct fairlead_counters *each = calloc(s->backend_count + 1, sizeof(*each));
+	int err;
+
+	if (!each)
+		return unreadable(-ENOMEM);
+	err = library_count(lb, s, each);
+	for (uint32_t i = 0; !err && i < s->backend_count; i++)
+		add_counters(&entries[s->backends[i].position], &each[i]);
+	free(each);
+	return err;
+}
+
 /* Returns the number of backends. The caller frees *each, after a failure too. */
 static int count_backends(struct fairlead *lb, const char *name, struct fairlead_counters **each)
 {
@@ -269,8 +286,10 @@ static int count_backends(struct fairlead *lb, const char *name, struct fairlead
 	if (!s)
 		return -ENOENT;
 	*each = calloc(s->backend_count + 1, sizeof(**each));
-	err = *each ? (s->has_servers ? count_servers : count_namespaces)(lb, s, *each) : -ENOMEM;
-	return err ? unreadable(err) : (int)s->backend_count;
+	if (!*each)
+		return unreadable(-ENOMEM);
+	err = count_entries(lb, s, *each);
+	return err ? err : (int)s->backend_count;
 }
 
 int fairlead_backend_counters(struct fairlead *lb, const char *service, struct fairlead_counters *backends, size_t count)
@@ -291,10 +310,8 @@ int fairlead_service_counters(struct fairlead *lb, const char *service, struct f
 	struct fairlead_counters *each = NULL, all = {0};
 	const int total = library_check_out(sum, "sum") ?: count_backends(lb, service, &each);
 
-	/* The size is followed by nothing but 64-bit counters. */
 	for (int i = 0; each && i < total; i++)
-		for (size_t at = offsetof(struct fairlead_counters, connections); at < sizeof(all); at += sizeof(uint64_t))
-			*(uint64_t *)((char *)&all + at) += *(const uint64_t *)((const char *)&each[i] + at);
+		add_counters(&all, &each[i]);
 	free(each);
 	if (total < 0)
 		return total;

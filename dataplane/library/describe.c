@@ -54,6 +54,13 @@ struct fairlead_settings library_describe_settings(const struct mesh *mesh, stru
 	return settings;
 }
 
+static uint32_t state_of_node(const struct static_node *node)
+{
+	if (node->down)
+		return FAIRLEAD_DOWN;
+	return node->drained ? FAIRLEAD_DRAIN : FAIRLEAD_ACTIVE;
+}
+
 struct fairlead_node *library_describe_nodes(const struct mesh *mesh, struct dp_plan *room)
 {
 	struct fairlead_node *nodes = dp_plan_take(room, mesh->node_count, sizeof(*nodes));
@@ -71,9 +78,7 @@ struct fairlead_node *library_describe_nodes(const struct mesh *mesh, struct dp_
 		    .address_count = by_default ? 0 : (size_t)n->address_count + n->addresses6.count,
 		    .vtep = ipv6 ? address6(n->vtep6) : address4(n->vtep),
 		    .mtu = n->mtu,
-		    .state = n->down      ? FAIRLEAD_DOWN
-			     : n->drained ? FAIRLEAD_DRAIN
-					  : FAIRLEAD_ACTIVE,
+		    .state = state_of_node(n),
 		};
 	}
 	return nodes;
@@ -104,6 +109,7 @@ static void describe_backend(const struct mesh *mesh, const struct static_backen
 		to->max_connections = b->max_connections;
 		to->port = b->port;
 		to->check = b->check_text;
+		to->name = b->name;
 		return;
 	}
 	memcpy(to->mac, b->mac, sizeof(to->mac));

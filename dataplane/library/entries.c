@@ -228,6 +228,22 @@ static bool has_mac(const struct fairlead_backend *b)
 	return memcmp(b->mac, none, ETH_ALEN) != 0;
 }
 
+/* The agent checks a name's form. */
+static int read_host(const struct fairlead_backend *b, struct static_backend *to)
+{
+	if (!b->name)
+		return read_address(".address", &b->address, ANY_FAMILY | LOOPBACK, &to->address);
+	if (!library_agent)
+		return library_refuse(-EOPNOTSUPP,
+				      ".name: libfairlead looks up no names; link with libfairlead-agent in its place");
+	if (b->address.family)
+		return REFUSE(".name: takes the place of the address; leave one of the two zero");
+	to->name = strdup(b->name);
+	if (!to->name)
+		return library_refuse(-ENOMEM, ": out of memory");
+	return 0;
+}
+
 static int read_server(const struct fairlead_backend *b, const struct static_service *service, struct static_backend *to)
 {
 	if (b->interface || has_mac(b) || b->gateway.family || b->address6.family)
@@ -237,7 +253,7 @@ static int read_server(const struct fairlead_backend *b, const struct static_ser
 	to->port = b->port;
 	to->backup = b->flags & FAIRLEAD_BACKUP;
 	to->max_connections = b->max_connections;
-	return read_address(".address", &b->address, ANY_FAMILY | LOOPBACK, &to->address)
+	return read_host(b, to)
 		   ?: check_number(".max_connections", b->max_connections, 1, MESH_CONNECTIONS_MAX)
 		   ?: keep_check(b->check, &to->check_text)
 		   ?: read_forward(b->forward, service->forward, &to->forward);
@@ -252,6 +268,8 @@ static int read_namespace(const struct fairlead_backend *b, const struct mesh *m
 		return REFUSE(
 		    ": port, forward, max_connections, check, flags and FAIRLEAD_FAILED apply only to servers, which are backends "
 		    "without a node");
+	if (b->name)
+		return REFUSE(".name: applies only to servers, which are backends without a node");
 	to->node = entries_find_node(mesh->nodes, mesh->node_count, b->node);
 	if (to->node == MESH_NO_NODE)
 		return REFUSE(".node: no node is called \"%.70s\"; stage it with fairlead_nodes_set() first", b->node);
@@ -291,6 +309,7 @@ static int read_backend(const struct fairlead_backend *backends, size_t index, c
 			      "services",
 			      b.node ? "given" : "missing");
 	service->has_servers = !b.node;
+	to->position = (uint32_t)index;
 	to->weight = to->file_weight = (uint16_t)(b.weight || b.flags & FAIRLEAD_WEIGHT_ZERO ? b.weight : 1);
 	to->is_pending = b.state == FAIRLEAD_PENDING;
 	to->failed = b.state == FAIRLEAD_FAILED || to->is_pending;
@@ -427,7 +446,7 @@ int entries_read_service(const struct fairlead_service *service, const struct me
 	if (err)
 		return library_within(err, "service");
 	err = read_service(&s, mesh, to);
-	if (!err && library_agent && library_agent->read_checks(to, &error))
+	if (!err && library_agent && library_agent->read_service(to, &error))
 		err = library_refuse(error.code, ".%s", error.message);
 	return err ? library_within(err, "services[\"%s\"]", to->name) : 0;
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "dataplane/library/position.h"
 #include "dataplane/sync_status.h"
 
 #define FOR_EACH_SERVICE(mesh, s) \
@@ -24,13 +25,20 @@ static bool is_floating(const struct mesh *mesh, struct ip_address address)
 }
 
 /* BALANCING_IPV* of the service's servers with one of these ways of forwarding. */
-static uint8_t families_by(const struct static_service *s, enum lb_forward first, enum lb_forward last)
+static uint8_t families_by(const struct mesh *mesh, const struct static_service *s, enum lb_forward first, enum lb_forward last)
 {
 	uint8_t families = 0;
 
-	for (const struct static_backend *b = s->backends; s->has_servers && b && b < s->backends + s->backend_count; b++)
-		if (b->forward >= first && b->forward <= last && !ip_address_is_loopback(b->address))
+	for (uint32_t i = 0; s->has_servers && i < s->backend_count; i++) {
+		const struct static_backend *b = &s->backends[i];
+
+		if (b->forward < first || b->forward > last || ip_address_is_loopback(b->address))
+			continue;
+		if (mesh_is_name(b))
+			families |= mesh_names_are_ipv6(mesh, s) ? BALANCING_IPV6 : BALANCING_IPV4;
+		else
 			families |= mesh_family_of(b->address);
+	}
 	return families;
 }
 
@@ -141,7 +149,7 @@ static const char *source_fault(const struct mesh *mesh, const struct static_ser
 	if (!failover_floats(mesh, source) || !directs(service, mesh->self))
 		return NULL;
 	FOR_EACH_SERVICE (mesh, s)
-		if (static_names_address(s, source) && families_by(s, LB_FORWARD_DR, LB_FORWARD_GUE))
+		if (static_names_address(s, source) && families_by(mesh, s, LB_FORWARD_DR, LB_FORWARD_GUE))
 			return "is also on the dr or tunnel servers, which would keep their replies; use a \"floating\" address";
 	if (mesh->node_count > 1 && is_by_arp(service) == (failover_home(mesh, source).s_addr != 0))
 		return "would have to follow a service with \"announce\": \"arp\" and one without; give each its own \"floating\" addresses";
@@ -165,8 +173,8 @@ int failover_check(const struct mesh *mesh, struct error *error)
 	FOR_EACH_SERVICE (mesh, s)
 		for (uint32_t i = 0; i < s->source_count; i++)
 			if (!is_vip(mesh, s->sources[i]) && source_fault(mesh, s, s->sources[i]))
-				return error_set(error, -EINVAL, "services[%td].sources[%u]: %s %s", s - mesh->services, i,
-						 ip_address_text(s->sources[i]).text, source_fault(mesh, s, s->sources[i]));
+				return mesh_refuse(mesh, s, error, ".sources[%u]: %s %s", i, ip_address_text(s->sources[i]).text,
+						   source_fault(mesh, s, s->sources[i]));
 	return 0;
 }
 
@@ -247,8 +255,8 @@ static bool has_source_of_keepalived(const struct mesh *mesh, const struct stati
 /* A key without nodes means that other balancers run the same file. */
 const char *failover_gap(const struct mesh *mesh, const struct static_service *s)
 {
-	const uint8_t fullnat = families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_FULLNAT);
-	uint8_t nat = families_by(s, LB_FORWARD_NAT, LB_FORWARD_NAT);
+	const uint8_t fullnat = families_by(mesh, s, LB_FORWARD_FULLNAT, LB_FORWARD_FULLNAT);
+	uint8_t nat = families_by(mesh, s, LB_FORWARD_NAT, LB_FORWARD_NAT);
 	const bool moves_from_loopback = s->balancing.announce && has_loopback_server(s);
 	const bool hashes = s->balancing.scheduler == BALANCING_MH || s->balancing.scheduler == BALANCING_SH;
 	const bool is_adopted = hashes && !fullnat && !moves_from_loopback;
@@ -264,7 +272,7 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 		return "a server on a balancer cannot answer a source that keepalived moves; use \"announce\": \"arp\", or \"forward\": \"dr\"";
 	if (crosses_to_director(mesh, s))
 		return "a server on a balancer gets no clients of the other family from its own node; make a service for each family";
-	if (!families_by(s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) && !moves_from_loopback)
+	if (!families_by(mesh, s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) && !moves_from_loopback)
 		return NULL;
 	if (directs(s, mesh->self) && !s->has_spares && director_count(mesh, s) == 1)
 		return "no other node directs it; let its \"constraints\" match a second node";

@@ -236,6 +236,9 @@ struct fairlead_backend {
 	struct fairlead_address address6; /* without it, IPv6 clients are translated to IPv4 */
 
 	const char *check; /* of a server, as in struct fairlead_service; NULL: the service's */
+	/* With libfairlead-agent, in place of a server's address: a name in DNS. The backend then stands for all of the name's
+	 * servers (servers.md), and its counters are their sum. A commit waits up to 2 s for a new name's first answer. */
+	const char *name;
 };
 
 enum fairlead_service_flags {
@@ -280,10 +283,11 @@ int fairlead_service_remove(struct fairlead *lb, const char *name);
 /* Removes all services, for a caller that stages its whole configuration each time. */
 int fairlead_services_clear(struct fairlead *lb);
 
-/* Adds the backend to a service, or replaces the one with its address and port. */
+/* Adds the backend to a service, or replaces the one with its address or name and its port. */
 int fairlead_backend_set(struct fairlead *lb, const char *service, const struct fairlead_backend *backend);
 /* -ENOENT: there is no such service or backend. */
 int fairlead_backend_remove(struct fairlead *lb, const char *service, const struct fairlead_address *address, uint16_t port);
+int fairlead_backend_remove_named(struct fairlead *lb, const char *service, const char *name, uint16_t port);
 
 /* Stages the last commit of the previous handle with this run_dir. Call it first. -ENOENT: there is none since the boot or a detach. */
 int fairlead_restore(struct fairlead *lb);
@@ -332,7 +336,8 @@ int fairlead_fd(const struct fairlead *lb);
 
 enum fairlead_events {
 	FAIRLEAD_ADDRESSES_CHANGED = 1 << 0, /* the machine gained or lost an address */
-	FAIRLEAD_LINKS_CHANGED = 1 << 1      /* the last commit was written again, for a changed interface or after a failure */
+	FAIRLEAD_LINKS_CHANGED = 1 << 1,     /* the last commit was written again, for a changed interface or after a failure */
+	FAIRLEAD_NAMES_CHANGED = 1 << 2      /* DNS has given another answer for a server's name */
 };
 
 /*

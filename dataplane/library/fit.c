@@ -10,6 +10,7 @@
 #include "dataplane/library/check.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/failover.h"
+#include "dataplane/library/position.h"
 #include "dataplane/library/rules.h"
 #include "dataplane/machine/neighbours.h"
 #include "dataplane/machine/reserve.h"
@@ -45,7 +46,7 @@ __attribute__((format(printf, 3, 4))) static int refuse(const struct place *at, 
 				 ip_endpoint_text(at->backend->address, at->backend->port).text, why);
 	if (at->backend)
 		snprintf(backend, sizeof(backend), ".backends[%td]", at->backend - at->service->backends);
-	return error_set(at->error, -EINVAL, "services[%td]%s%s: %s", at->service - at->fit->mesh->services, backend, key, why);
+	return mesh_refuse(at->fit->mesh, at->service, at->error, "%s%s: %s", backend, key, why);
 }
 
 /* Turns the error that was just set into a warning. */
@@ -157,9 +158,8 @@ static int check_twin(const struct place *at)
 	for (const struct static_backend *b = s->backends; b < at->backend; b++)
 		if (ip_address_equals(static_server_address(at->fit->host, b), address) &&
 		    mesh_servers_share_ports(s, b, at->backend))
-			return refuse(at, "", "is the same server as backends[%td], because %s stands for %s; remove one",
-				      b - s->backends, ip_address_is6(address) ? "::1" : "127.0.0.0/8",
-				      ip_address_text(address).text);
+			return refuse(at, "", "is the same server as backends[%u], because %s stands for %s; remove one",
+				      b->position, ip_address_is6(address) ? "::1" : "127.0.0.0/8", ip_address_text(address).text);
 	return 0;
 }
 
@@ -378,6 +378,8 @@ static int check_service(struct place *at)
 		err = check_sources(at);
 	for (uint32_t i = 0; i < s->backend_count && !err; i++) {
 		at->backend = &s->backends[i];
+		if (mesh_is_name(at->backend))
+			continue;
 		err = s->has_servers ? check_server(at) : check_namespace(at);
 	}
 	return err;
@@ -391,7 +393,7 @@ static bool suits_ipv6_alone(const struct fit *fit)
 		if (!(balancing_families(&s->balancing, mesh->families) & BALANCING_IPV6))
 			return false;
 		for (uint32_t i = 0; s->has_servers && i < s->backend_count; i++)
-			if (!ip_address_is6(s->backends[i].address))
+			if (!ip_address_is6(s->backends[i].address) && !mesh_is_name(&s->backends[i]))
 				return false;
 	}
 	return fit->host->addresses6.count;
@@ -411,11 +413,11 @@ static int check_local_ports(const struct mesh *mesh, struct error *error)
 		for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++) {
 			for (uint32_t n = p->published > first ? p->published : first; n <= p->last && n <= last; n++) {
 				if (!(taken[n / 64] >> n % 64 & 1) && --left < LEFT_MIN)
-					return error_set(
-					    error, -EINVAL,
-					    "services[%td].ports[%td]: leaves the node's own connections under %d of the ports %u to %u; "
-					    "shorten the range, or move net.ipv4.ip_local_port_range",
-					    s - mesh->services, p - s->ports, LEFT_MIN, first, last);
+					return mesh_refuse(mesh, s, error,
+							   ".ports[%td]: leaves the node's own connections "
+							   "under %d of the ports %u to %u; "
+							   "shorten the range, or move net.ipv4.ip_local_port_range",
+							   p - s->ports, LEFT_MIN, first, last);
 				taken[n / 64] |= 1ULL << n % 64;
 			}
 		}
@@ -520,8 +522,6 @@ void fit_remove_servers(const struct fit *fit, struct static_service *service, u
 			continue;
 		}
 		fit->warn(fit->context, &error);
-		if (!mesh_is_resolved(at.backend))
-			free(at.backend->check);
 	}
 	service->backend_count = kept;
 	neighbours_close(at.routes);

@@ -21,6 +21,7 @@ struct fit {
 int fit_check(const struct fit *fit, struct error *error);
 /* The same for one of the mesh's services, and what all of them share. */
 int fit_check_service(const struct fit *fit, const struct static_service *service, struct error *error);
-/* Removes the servers from `first` on that do not fit, with a warning for each, whose message has no position. */
+/* Removes the servers from `first` on that do not fit, with a warning for each, whose message has no position.
+ * It frees nothing. */
 void fit_remove_servers(const struct fit *fit, struct static_service *service, uint32_t first);
 #endif

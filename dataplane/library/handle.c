@@ -81,6 +81,10 @@ static struct fairlead *make_handle(const struct fairlead_options *o)
 		fairlead_close(lb);
 		return NULL;
 	}
+	lb->committed->naming = MESH_BY_KEY;
+	lb->committed->flows_max = o->max_flows;
+	lb->committed->slots_max = o->max_slots;
+	lb->committed->backends_max = o->max_backends;
 	lb->committed->vni = MESH_VNI_DEFAULT;
 	lb->committed->vxlan_port = MESH_VXLAN_PORT_DEFAULT;
 	return lb;
@@ -137,6 +141,10 @@ static int open_on_machine(struct fairlead *lb, const struct fairlead_options *o
 	lb->ops = daemon->ops;
 	lb->view_ops = &library_view_pinned;
 	lb->file = daemon->file;
+	lb->state_dir = daemon->state_dir;
+	lb->committed->file_name = daemon->file;
+	if (daemon->file)
+		lb->committed->naming = MESH_BY_INDEX;
 	lb->dp_options.uplink_mode = (enum dp_uplink_mode)o->mode;
 	lb->dp_options.grows = true;
 	lb->dp_options.self_test = daemon->file;
@@ -310,4 +318,11 @@ const struct mesh *library_committed(const struct fairlead *lb)
 const struct host *library_host(const struct fairlead *lb)
 {
 	return &lb->host;
+}
+
+const char *library_description(const struct fairlead *lb)
+{
+	if (!lb->dp || !lb->has_committed)
+		return NULL;
+	return lb->ops->describe(lb->dp) ?: "";
 }

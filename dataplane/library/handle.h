@@ -38,6 +38,7 @@ struct fairlead {
 	struct copies *copies;     /* NULL: no flow has been exported or imported */
 	struct dp_log log;
 	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
+	const char *state_dir;
 	bool await_network;
 	bool has_key; /* for a mesh without one */
 	uint8_t key[FAIRLEAD_KEY_SIZE];
@@ -66,7 +67,8 @@ struct fairlead {
 	int run_lock, pin_lock;
 	int pending; /* enum fairlead_events, for the next fairlead_work */
 	bool addresses_unread;
-	bool stale; /* the tables do not hold the last commit with the present addresses */
+	bool stale;              /* the tables do not hold the last commit with the present addresses */
+	unsigned int agent_news; /* enum library_agent_news, since the last write */
 	bool write_failed;
 	struct pace pace;
 	struct ramps ramps;
@@ -83,11 +85,18 @@ static inline const struct mesh *library_newest(const struct fairlead *lb)
 	return lb->staged ? lb->staged : lb->committed;
 }
 
+/* What the tables get of a configuration: the committed one, or during a commit the newest. */
+static inline const struct mesh *library_in_force(const struct fairlead *lb, const struct mesh *configured)
+{
+	return lb->agent ? library_agent->mesh(lb) : configured;
+}
+
 /* handle.c. Opens the driver if it is not open, or not for the servers that this mesh has. */
 int library_attach(struct fairlead *lb, const struct mesh *mesh, struct error *error);
 void library_drop_view(struct fairlead *lb);
 
 /* stage.c */
+void library_note_change(struct library_changes *changes, uint32_t index);
 void library_forget_names(struct fairlead *lb);
 /* NULL: no such service is committed, and the last error says so. */
 const struct static_service *library_committed_service(struct fairlead *lb, const char *name);
@@ -99,13 +108,15 @@ void library_promote(struct fairlead *lb);
 bool library_is_partial(const struct fairlead *lb);
 bool library_check_partial(const struct fairlead *lb, const struct fit *fit);
 bool library_write_partial(struct fairlead *lb);
+/* The same for the committed services in which the agent has changed weights or states. */
+bool library_write_updates(struct fairlead *lb);
 
 /* saved.c */
 void library_save(struct fairlead *lb);
 void library_unsave(struct fairlead *lb);
 
-/* commit.c. Writes a mesh into the tables. */
-int library_write(struct fairlead *lb, const struct mesh *mesh, struct error *error);
+/* commit.c. Writes all that is in force into the tables. */
+int library_write(struct fairlead *lb, const struct mesh *configured, struct error *error);
 /* Tells the watcher of outliers what partial commits have changed. */
 void library_follow_outliers(struct fairlead *lb);
 

@@ -197,7 +197,7 @@ int host_read(const char *uplink, struct host *host)
 	return 0;
 }
 
-void host_inherit(struct host *host, const struct host *earlier)
+static void host_inherit(struct host *host, const struct host *earlier)
 {
 	if (!host->address_count)
 		host->primary = earlier->primary;
@@ -220,12 +220,27 @@ bool host_has(const struct host *host, struct in_addr address)
 	return mesh_addresses_have(host->addresses, host->address_count, address);
 }
 
-bool host_equals(const struct host *a, const struct host *b)
+static bool host_equals(const struct host *a, const struct host *b)
 {
 	return a->address_count == b->address_count && a->addresses6.count == b->addresses6.count &&
 	       (!a->addresses6.count ||
 		!memcmp(a->addresses6.at, b->addresses6.at, a->addresses6.count * sizeof(*a->addresses6.at))) &&
 	       (!a->address_count || !memcmp(a->addresses, b->addresses, a->address_count * sizeof(*a->addresses)));
+}
+
+int host_refresh(struct host *host, const char *uplink)
+{
+	struct host now = {0};
+	const int err = host_read(uplink, &now);
+	bool changed;
+
+	if (err)
+		return err;
+	changed = !host_equals(&now, host);
+	host_inherit(&now, host);
+	host_free(host);
+	*host = now;
+	return changed;
 }
 
 int host_watch(void)

@@ -25,11 +25,13 @@ int host_find_uplink(struct in_addr vtep, bool has_file, char uplink[IF_NAMESIZE
 
 /* 0 or a negative errno. The uplink need not exist. */
 int host_read(const char *uplink, struct host *host);
-/* A node that loses its last address keeps its primary one, which names its VTEP and its local servers. */
-void host_inherit(struct host *host, const struct host *earlier);
+/*
+ * Reads the addresses again: 1 if they have changed, 0, or a negative errno. A node that loses its last address keeps its primary
+ * one, which names its VTEP and its local servers.
+ */
+int host_refresh(struct host *host, const char *uplink);
 void host_free(struct host *host);
 bool host_has(const struct host *host, struct in_addr address);
-bool host_equals(const struct host *a, const struct host *b);
 
 /* A descriptor that becomes readable when an address comes or goes, or a negative errno. */
 int host_watch(void);

@@ -7,6 +7,8 @@
 
 #include "lbtables/packet/vtep6.h"
 
+const char *const mesh_state_names[] = {[DP_ACTIVE] = "active", [DP_DRAIN] = "drain", [DP_DOWN] = "down", NULL};
+
 /* Sets *failed if there is no memory. */
 static void *copy_of(const void *items, size_t count, size_t size, bool *failed)
 {
@@ -60,7 +62,6 @@ void mesh_service_release(struct static_service *service)
 	if (service->owners && --*service->owners)
 		return;
 	free_backends(service->backends, service->backend_count);
-	free_backends(service->named, service->named_count);
 	free(service->ports);
 	free(service->allowed);
 	free(service->sources);
@@ -105,6 +106,13 @@ struct static_backend *mesh_find_backend(const struct static_service *service, s
 		if (ip_address_equals(service->backends[i].address, address) && service->backends[i].port == port)
 			return &service->backends[i];
 	return NULL;
+}
+
+bool mesh_names_are_ipv6(const struct mesh *mesh, const struct static_service *service)
+{
+	if (service->source_count)
+		return ip_address_is6(*service->sources);
+	return balancing_families(&service->balancing, mesh->families) == BALANCING_IPV6;
 }
 
 const struct static_node *static_node_at(const struct mesh *mesh, struct ip_address address)

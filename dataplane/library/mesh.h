@@ -3,7 +3,8 @@
 #define FL_DATAPLANE_LIBRARY_MESH_H
 /*
  * A load balancer's configuration, as the library's rules read it. The library stages one from its caller's structs,
- * and static mode parses one from its file. Names and the file_* fields are the daemon's alone, and check_text the library's.
+ * and static mode parses one from its file. An entry with a name stands in its place among the backends, and forwards nothing. The
+ * supervisor (agent/supervisor/) derives the mesh in force from it: with the names' servers, the overrides and the verdicts.
  *
  * A mesh is a value: make it, look at it, free it. One thread at a time.
  */
@@ -59,8 +60,9 @@ struct static_node {
 /* A network namespace on a node, or a server. */
 struct static_backend {
 	uint32_t node;                /* index into nodes; MESH_NO_NODE: a server */
+	uint32_t position;            /* of its entry among the configured backends */
 	struct ip_address address;    /* of a namespace: IPv4 */
-	uint16_t weight, file_weight; /* they differ by an override (agent/static/overrides.h) */
+	uint16_t weight, file_weight; /* they differ by an override (agent/supervisor/overrides.h) */
 	enum dp_state state, file_state;
 	/* Of a namespace. */
 	uint8_t mac[ETH_ALEN];
@@ -98,14 +100,24 @@ struct static_service {
 	struct director_options server_options;
 	struct check_spec *check; /* NULL: none */
 	char *check_text;
-	struct static_backend *named; /* the entries that have a name in place of an address */
+	struct static_backend *named; /* only in force: the entries with a name, which `backends` then lacks */
 	uint32_t named_count;
 	uint32_t idle_nodes; /* a bit for each of the first nodes that does not copy its flows */
 	bool has_spares;     /* some of its directors do not */
 	uint32_t *owners;    /* how many meshes share its arrays; NULL: one */
 };
 
+/* How messages begin (position.h). */
+enum mesh_naming {
+	MESH_BY_INDEX, /* services[2].ports[0]:      for a file's author */
+	MESH_BY_KEY,   /* services["web"].ports[0]:  for the library's caller */
+	MESH_IN_WORDS, /* service web:               for a log's reader */
+	MESH_UNNAMED,  /* .ports[0]:                 for a manager, who knows the service's position */
+};
+
 struct mesh {
+	enum mesh_naming naming;
+	const char *file_name;    /* precedes a position; borrowed, and may be NULL */
 	uint32_t self;            /* index into nodes, if there are any */
 	char name[MESH_NAME_MAX]; /* of a node that is alone; "": not given */
 	char uplink[IF_NAMESIZE]; /* "": not given */
@@ -169,6 +181,25 @@ static inline uint8_t mesh_family_of(struct ip_address address)
 	return ip_address_is6(address) ? BALANCING_IPV6 : BALANCING_IPV4;
 }
 
+static inline bool mesh_is_name(const struct static_backend *entry)
+{
+	return entry->name && !ip_address_is_set(entry->address);
+}
+
+static inline bool mesh_has_names(const struct static_service *service)
+{
+	for (uint32_t i = 0; service->has_servers && i < service->backend_count; i++)
+		if (service->backends[i].name)
+			return true;
+	return service->named_count;
+}
+
+/* NULL: none. */
+static inline const struct check_spec *mesh_server_check(const struct static_service *service, const struct static_backend *server)
+{
+	return server->check ? server->check : service->check;
+}
+
 static inline bool mesh_is_resolved(const struct static_backend *server)
 {
 	return server->name && ip_address_is_set(server->address);
@@ -213,6 +244,9 @@ static inline enum dp_state mesh_backend_state(const struct mesh *mesh, const st
 	return backend->node == mesh->self ? DP_DRAIN : DP_DOWN;
 }
 
+/* "active", "drain", "down"; ends with NULL. */
+extern const char *const mesh_state_names[];
+
 /* The copy shares the arrays of those services that count their owners, which all must. NULL: no memory. */
 struct mesh *mesh_copy(const struct mesh *mesh);
 void mesh_service_release(struct static_service *service);
@@ -222,6 +256,8 @@ void mesh_free(struct mesh *mesh);
 /* NULL: there is none. port: the backend's own, or 0. */
 const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name);
 struct static_backend *mesh_find_backend(const struct static_service *service, struct ip_address address, uint16_t port);
+/* Whether the service's names stand for their IPv6 addresses. */
+bool mesh_names_are_ipv6(const struct mesh *mesh, const struct static_service *service);
 /* NULL: no listed node has the address. */
 const struct static_node *static_node_at(const struct mesh *mesh, struct ip_address address);
 bool static_names_address(const struct static_service *service, struct ip_address address);

@@ -1,5 +1,5 @@
 # The rules are pure, so the parser of mesh files and the fuzzers link them without a driver.
-mesh_rules = static_library('mesh_rules', 'check.c', 'failover.c', 'mesh.c', 'rules.c', 'values.c', dependencies: lbtables_dep)
+mesh_rules = static_library('mesh_rules', 'check.c', 'failover.c', 'mesh.c', 'position.c', 'rules.c', 'values.c', dependencies: lbtables_dep)
 mesh_rules_dep = declare_dependency(link_with: mesh_rules, dependencies: lbtables_dep)
 
 library_sources = files('abi.c', 'commit.c', 'convert.c', 'counters.c', 'describe.c', 'entries.c', 'fit.c', 'flows.c', 'handle.c', 'host.c', 'in_process.c', 'pinned.c',

@@ -11,11 +11,18 @@
 /* The node's programs, filters and sources depend on which kinds of servers a service has. */
 static uint32_t kinds_of(const struct host *host, const struct static_service *s)
 {
+	enum { IPV6 = 1, LOCAL = 2, PER_FORWARD = 4 };
 	uint32_t kinds = 0;
 
-	for (const struct static_backend *b = s->backends; b < s->backends + s->backend_count; b++)
-		kinds |=
-		    1U << (4 * b->forward + 2 * (static_server_forward(host, b) == LB_FORWARD_LOCAL) + ip_address_is6(b->address));
+	for (const struct static_backend *b = s->backends; b < s->backends + s->backend_count; b++) {
+		uint32_t kind = PER_FORWARD * (uint32_t)b->forward;
+
+		if (static_server_forward(host, b) == LB_FORWARD_LOCAL)
+			kind += LOCAL;
+		if (ip_address_is6(b->address))
+			kind += IPV6;
+		kinds |= 1U << kind;
+	}
 	return kinds;
 }
 
@@ -27,16 +34,33 @@ static uint32_t cells_of(const struct static_service *s)
 }
 
 /* Ejections and ramps are worked out for the whole plan. */
+static bool can_be_written_alone(const struct static_service *s)
+{
+	if (!s->has_servers || !s->backend_count)
+		return false;
+	return !s->balancing.eject_after && !s->balancing.slow_start_s;
+}
+
+static bool takes_partial_writes(const struct fairlead *lb)
+{
+	return lb->has_committed && !lb->stale && lb->ops->set_servers;
+}
+
 bool library_is_partial(const struct fairlead *lb)
 {
-	if (!lb->staged || lb->changes.all || !lb->changes.count || !lb->has_committed || lb->stale || !lb->ops->set_servers)
+	if (!takes_partial_writes(lb) || !lb->staged)
+		return false;
+	if (lb->changes.all || !lb->changes.count)
 		return false;
 	for (uint32_t i = 0; i < lb->changes.count; i++) {
 		const struct static_service *old = &lb->committed->services[lb->changes.services[i]];
 		const struct static_service *s = &lb->staged->services[lb->changes.services[i]];
 
-		if (!s->has_servers || !s->backend_count || s->balancing.eject_after || s->balancing.slow_start_s ||
-		    kinds_of(&lb->host, old) != kinds_of(&lb->host, s) || cells_of(old) != cells_of(s))
+		if (!can_be_written_alone(s))
+			return false;
+		if (mesh_has_names(old) || mesh_has_names(s))
+			return false;
+		if (kinds_of(&lb->host, old) != kinds_of(&lb->host, s) || cells_of(old) != cells_of(s))
 			return false;
 	}
 	return true;
@@ -50,36 +74,68 @@ bool library_check_partial(const struct fairlead *lb, const struct fit *fit)
 	alone.service_count = 1;
 	for (uint32_t i = 0; i < lb->changes.count; i++) {
 		alone.services = &lb->staged->services[lb->changes.services[i]];
-		if (mesh_check(&alone, &error) || fit_check_service(fit, alone.services, &error))
+		if (mesh_check(&alone, &error))
+			return false;
+		if (fit_check_service(fit, alone.services, &error))
 			return false;
 	}
 	return true;
 }
 
-bool library_write_partial(struct fairlead *lb)
+static bool write_services(struct fairlead *lb, const struct mesh *mesh, const struct library_changes *changes)
 {
 	AUTO_PLAN struct dp_plan plan = {0};
-	struct dp_applied applied = {
-	    .services = lb->applied.services, .ports = lb->applied.ports, .backends = lb->applied.backends};
 
-	if (!dp_plan_begin(&plan, 0, lb->changes.count))
+	lb->stale = true;
+	if (!dp_plan_begin(&plan, 0, changes->count))
 		return false;
-	plan.dp.vtep = static_vtep(lb->staged, &lb->host);
-	for (uint32_t i = 0; i < lb->changes.count; i++) {
-		const struct static_service *s = &lb->staged->services[lb->changes.services[i]];
+	plan.dp.vtep = static_vtep(mesh, &lb->host);
+	for (uint32_t i = 0; i < changes->count; i++) {
+		const struct static_service *s = &mesh->services[changes->services[i]];
 
-		static_add_service(lb->staged, &lb->host, s, &plan);
+		static_add_service(mesh, &lb->host, s, &plan);
 		plan.services[i].is_settled = true;
 		if (lb->has_small_rings && !s->ring_size)
 			plan.services[i].ring_size = director_ring_size_small(s->backend_count);
-		if (lb->agent)
-			library_agent->mark_failed(lb, s, &plan.services[i]);
-		applied.backends += s->backend_count - lb->committed->services[lb->changes.services[i]].backend_count;
 	}
 	library_drop_view(lb);
-	lb->stale = plan.failed || !lb->ops->set_servers(lb->dp, plan.services, plan.dp.service_count);
-	if (!lb->stale)
-		lb->applied = applied;
 	lb->outliers_are_stale = lb->outliers;
-	return !lb->stale;
+	if (plan.failed || !lb->ops->set_servers(lb->dp, plan.services, plan.dp.service_count))
+		return false;
+	lb->stale = false;
+	lb->applied =
+	    (struct dp_applied){.services = lb->applied.services, .ports = lb->applied.ports, .backends = lb->applied.backends};
+	return true;
+}
+
+bool library_write_partial(struct fairlead *lb)
+{
+	const struct library_changes *changes = &lb->changes;
+
+	for (uint32_t i = 0; lb->agent && i < changes->count; i++)
+		(void)library_agent->update(lb, changes->services[i]);
+	if (!write_services(lb, library_in_force(lb, lb->staged), changes))
+		return false;
+	for (uint32_t i = 0; i < changes->count; i++) {
+		lb->applied.backends += lb->staged->services[changes->services[i]].backend_count;
+		lb->applied.backends -= lb->committed->services[changes->services[i]].backend_count;
+	}
+	return true;
+}
+
+bool library_write_updates(struct fairlead *lb)
+{
+	const struct mesh *mesh = library_in_force(lb, lb->committed);
+	struct library_changes changes = {0};
+
+	if (!takes_partial_writes(lb) || !lb->agent)
+		return false;
+	for (uint32_t i = 0; i < mesh->service_count; i++) {
+		if (!library_agent->update(lb, i))
+			continue;
+		library_note_change(&changes, i);
+		if (changes.all || !can_be_written_alone(&mesh->services[i]))
+			return false;
+	}
+	return !changes.count || write_services(lb, mesh, &changes);
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "dataplane/library/position.h"
 #include "dataplane/library/values.h"
 #include "lbtables/director/director.h"
 #include "lbtables/lb_limits.h"
@@ -264,10 +265,10 @@ int mesh_check_entries(const struct mesh *mesh, struct error *error)
 		const char *excess = mesh_servers_tally(&tally, s);
 
 		if (excess)
-			return REFUSE("services[%u]: %s", i, excess);
+			return mesh_refuse(mesh, s, error, ": %s", excess);
 		if (check_options(s, &within) || check_ring_size(s->ring_size, &within) ||
 		    (s->has_servers ? check_servers : check_namespaces)(mesh, s, &within))
-			return REFUSE("services[%u]%s", i, within.message);
+			return mesh_refuse(mesh, s, error, "%s", within.message);
 	}
 	return 0;
 }

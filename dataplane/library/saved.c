@@ -48,8 +48,11 @@ static void walk_field(struct walk *w, const void *pointer, size_t size)
 	if (!w->out) {
 		memcpy(&length, w->in, sizeof(length));
 		w->in += sizeof(length);
-		*field = length == ABSENT ? NULL : w->in;
-		w->in += *field ? length + -length % ALIGNMENT : 0;
+		*field = NULL;
+		if (length == ABSENT)
+			return;
+		*field = w->in;
+		w->in += length + -length % ALIGNMENT;
 		return;
 	}
 	fwrite(&length, sizeof(length), 1, w->out);
@@ -82,6 +85,15 @@ static void walk_service(struct walk *w, const struct fairlead_service *s)
 	}
 }
 
+/* A record of 9bc188d2 has shorter backends. The names come last, so that release reads a record in which all are NULL. */
+static void walk_names(struct walk *w, const struct fairlead_service *s)
+{
+	if (!s->backends || !s->backend_count || s->backends->size <= offsetof(struct fairlead_backend, name))
+		return;
+	for (size_t i = 0; i < s->backend_count; i++)
+		walk_text(w, &ITEM(s->backends, i)->name);
+}
+
 static void walk_record(struct walk *w, struct record *r)
 {
 	WALK_ARRAY(w, r->settings, 1);
@@ -99,6 +111,8 @@ static void walk_record(struct walk *w, struct record *r)
 	WALK_ARRAY(w, r->services, r->service_count);
 	for (size_t i = 0; r->services && i < r->service_count; i++)
 		walk_service(w, ITEM(r->services, i));
+	for (size_t i = 0; r->services && i < r->service_count; i++)
+		walk_names(w, ITEM(r->services, i));
 }
 
 struct encoded {
@@ -145,19 +159,30 @@ static const char *path_of(const struct fairlead *lb, char path[PATH_MAX])
 	return path;
 }
 
-static bool append_changes(struct fairlead *lb)
+static bool append_record(struct fairlead *lb, const struct encoded *e)
 {
 	FILE *file = fopen(path_of(lb, (char[PATH_MAX]){0}), "r+e");
-	struct encoded e = {0};
-	bool is_saved = file && !fseek(file, 0, SEEK_END) && encode(lb->committed, &lb->changes, &e) && e.length < lb->saved_room;
+	bool is_written = false;
 
-	if (is_saved) {
-		print_record(file, &e);
-		lb->saved_room -= e.length;
-		is_saved = !ferror(file);
+	if (!file)
+		return false;
+	if (!fseek(file, 0, SEEK_END)) {
+		print_record(file, e);
+		lb->saved_room -= e->length;
+		is_written = !ferror(file);
 	}
+	return !fclose(file) && is_written;
+}
+
+static bool append_changes(struct fairlead *lb)
+{
+	struct encoded e = {0};
+	bool is_saved = false;
+
+	if (encode(lb->committed, &lb->changes, &e) && e.length < lb->saved_room)
+		is_saved = append_record(lb, &e);
 	free(e.bytes);
-	return file && !fclose(file) && is_saved;
+	return is_saved;
 }
 
 void library_unsave(struct fairlead *lb)
@@ -171,7 +196,9 @@ void library_save(struct fairlead *lb)
 	struct error error = {.message = "out of memory"};
 	struct encoded e = {0};
 
-	if (lb->file || lb->host.unknown || (!lb->changes.all && append_changes(lb)))
+	if (lb->file || lb->host.unknown)
+		return;
+	if (!lb->changes.all && append_changes(lb))
 		return;
 	if (encode(lb->committed, NULL, &e) && !run_file_write(lb->dp_options.run_dir, SAVED_FILE, print_record, &e, &error)) {
 		lb->saved_room = e.length + APPENDED_BYTES_MIN;
@@ -187,8 +214,13 @@ static int stage_record(struct fairlead *lb, struct record *r)
 	int err = 0;
 
 	walk_record(&(struct walk){.in = (char *)(r + 1)}, r);
-	if (r->settings)
-		err = fairlead_services_clear(lb) ?: fairlead_settings_set(lb, r->settings) ?: fairlead_nodes_set(lb, r->nodes, r->node_count, r->self);
+	if (r->settings) {
+		err = fairlead_services_clear(lb);
+		if (!err)
+			err = fairlead_settings_set(lb, r->settings);
+		if (!err)
+			err = fairlead_nodes_set(lb, r->nodes, r->node_count, r->self);
+	}
 	for (size_t i = 0; !err && r->services && i < r->service_count; i++)
 		err = fairlead_service_set(lb, ITEM(r->services, i));
 	return err;
@@ -202,8 +234,11 @@ static int restore_next(struct fairlead *lb, FILE *file)
 	struct head head;
 	int result = 0;
 
-	if (fstat(fileno(file), &status) || !fread(&head, sizeof(head), 1, file) || head.length < sizeof(*record) ||
-	    head.length > (uint64_t)status.st_size)
+	if (fstat(fileno(file), &status))
+		return 0;
+	if (!fread(&head, sizeof(head), 1, file))
+		return 0;
+	if (head.length < sizeof(*record) || head.length > (uint64_t)status.st_size)
 		return 0;
 	record = malloc(head.length);
 	if (!record)
@@ -223,11 +258,17 @@ int fairlead_restore(struct fairlead *lb)
 	if (lb->staged || lb->has_committed)
 		return library_refuse(-EBUSY, "the handle has a configuration; restore right after fairlead_open()");
 	file = lb->host.unknown ? NULL : run_file_open(lb->dp_options.run_dir, SAVED_FILE);
-	while (file && (result = restore_next(lb, file)) > 0)
-		continue;
-	if (file)
+	if (file) {
+		do
+			result = restore_next(lb, file);
+		while (result > 0);
 		fclose(file);
-	if (result)
+	}
+	if (result) {
 		fairlead_abort(lb);
-	return result || lb->staged ? result : library_refuse(-ENOENT, "no earlier handle has left a configuration; stage one");
+		return result;
+	}
+	if (!lb->staged)
+		return library_refuse(-ENOENT, "no earlier handle has left a configuration; stage one");
+	return 0;
 }

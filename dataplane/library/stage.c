@@ -135,20 +135,19 @@ int fairlead_settings_set(struct fairlead *lb, const struct fairlead_settings *s
 	return 0;
 }
 
-int library_rules_set(struct fairlead *lb, const struct access_rules *rules)
+int library_file_set(struct fairlead *lb, const struct mesh *file, const struct access_rules *rules)
 {
-	if (!stage(lb))
+	struct mesh *mesh = stage(lb);
+
+	if (!mesh)
 		return library_out_of_memory();
-	lb->staged->rules = *rules;
+	memcpy(mesh->name, file->name, sizeof(mesh->name));
+	mesh->flows_max = file->flows_max;
+	mesh->slots_max = file->slots_max;
+	mesh->backends_max = file->backends_max;
+	mesh->rules = *rules;
 	lb->changes.all = true;
 	return 0;
-}
-
-void library_limits_set(struct fairlead *lb, const struct mesh *mesh)
-{
-	lb->dp_options.flows = mesh->flows_max;
-	lb->dp_options.slots = mesh->slots_max;
-	lb->dp_options.backends = mesh->backends_max;
 }
 
 static void *copy_of(const void *items, size_t count, size_t size)
@@ -265,6 +264,7 @@ static bool is_same_backend(const struct static_backend *a, const struct static_
 	memcpy(&like, a, sizeof(like));
 	like.check = b->check;
 	like.check_text = b->check_text;
+	like.name = b->name;
 	if (for_rules) {
 		like.weight = like.file_weight = b->weight;
 		like.failed = b->failed;
@@ -273,7 +273,7 @@ static bool is_same_backend(const struct static_backend *a, const struct static_
 	if (for_rules && (a->node == MESH_NO_NODE || *a->interface))
 		like.state = like.file_state = b->state;
 	// NOLINTNEXTLINE(*-suspicious-memory-comparison,cert-exp42-c,cert-flp37-c)
-	return !memcmp(&like, b, sizeof(like)) && is_same_text(a->check_text, b->check_text);
+	return !memcmp(&like, b, sizeof(like)) && is_same_text(a->check_text, b->check_text) && is_same_text(a->name, b->name);
 }
 
 static bool has_same_backends(const struct static_service *a, const struct static_service *b, bool for_rules)
@@ -298,7 +298,7 @@ static bool has_same_settings(const struct static_service *a, const struct stati
 	       !memcmp(a->allowed, b->allowed, a->allowed_count * sizeof(*a->allowed));
 }
 
-static void note_change(struct library_changes *changes, uint32_t index)
+void library_note_change(struct library_changes *changes, uint32_t index)
 {
 	for (uint32_t i = 0; i < changes->count; i++)
 		if (changes->services[i] == index)
@@ -320,7 +320,7 @@ static void replace_service(struct fairlead *lb, uint32_t index, struct static_s
 	}
 	if (!has_same_backends(old, next, true))
 		lb->unchecked = lb->changes.members = true;
-	note_change(&lb->changes, index);
+	library_note_change(&lb->changes, index);
 	mesh_service_release(old);
 	*old = *next;
 }

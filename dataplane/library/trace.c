@@ -104,7 +104,7 @@ static bool went_to(const struct fairlead *lb, const struct dry_run *run, const 
 static struct fairlead_trace_result decide(const struct fairlead *lb, struct dry_run *run, struct trace *t)
 {
 	const struct lb_port port = dry_run_find_port(run, t);
-	const struct static_service *s = service_of(lb->committed, run, t, port);
+	const struct static_service *s = service_of(library_in_force(lb, lb->committed), run, t, port);
 	struct fairlead_trace_result result = {.service = s ? s->name : NULL, .backend = -1};
 
 	dry_run_decide(run);
@@ -114,7 +114,7 @@ static struct fairlead_trace_result decide(const struct fairlead *lb, struct dry
 									: run->directed.reason);
 	for (uint32_t i = 0; s && result.decision == FAIRLEAD_DECISION_FORWARD && i < s->backend_count; i++)
 		if (went_to(lb, run, &s->backends[i]))
-			result.backend = (int32_t)i;
+			result.backend = (int32_t)s->backends[i].position;
 	return result;
 }
 

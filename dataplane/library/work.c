@@ -62,38 +62,36 @@ int fairlead_fd(const struct fairlead *lb)
 
 int library_read_addresses(struct fairlead *lb, struct error *error)
 {
-	struct host now;
-	int err;
+	int result;
 
 	if (lb->host.unknown)
 		return 0;
-	err = host_read(lb->dp_options.uplink, &now);
-	lb->addresses_unread = err;
-	if (err)
-		return error_set(error, err, "cannot list the node's addresses: %s", strerror(-err));
-	if (lb->has_committed)
-		host_inherit(&now, &lb->host);
-	if (lb->has_committed && !host_equals(&now, &lb->host)) {
+	if (!lb->has_committed)
+		host_free(&lb->host);
+	result = host_refresh(&lb->host, lb->dp_options.uplink);
+	lb->addresses_unread = result < 0;
+	if (result < 0)
+		return error_set(error, result, "cannot list the node's addresses: %s", strerror(-result));
+	if (lb->has_committed && result) {
 		lb->pending |= FAIRLEAD_ADDRESSES_CHANGED;
 		lb->stale |= !lb->committed->node_count || mesh_has_servers(lb->committed);
 	}
-	host_free(&lb->host);
-	lb->host = now;
 	return 0;
 }
 
 static int write_if_due(struct fairlead *lb, struct error *error)
 {
-	const int left_ms = lb->stale ? pace_left_ms(&lb->pace) : 0;
+	const bool is_behind = lb->has_committed && (lb->stale || lb->agent_news);
+	const int left_ms = is_behind ? pace_left_ms(&lb->pace) : 0;
 	const bool retries = lb->write_failed;
 	int err;
 
 	if (left_ms)
 		set_timer(lb, left_ms);
-	if (!lb->stale || left_ms)
+	if (!is_behind || left_ms)
 		return 0;
 	pace_begin(&lb->pace);
-	err = library_write(lb, lb->committed, error);
+	err = library_refresh(lb, error);
 	pace_end(&lb->pace, err);
 	lb->pending |= retries && !err ? FAIRLEAD_LINKS_CHANGED : 0;
 	return err;
@@ -133,7 +131,7 @@ static bool is_work_due(struct fairlead *lb)
 int fairlead_work(struct fairlead *lb)
 {
 	LIBRARY_CALL(lb);
-	const bool grows = lb->ops->grow && (!lb->has_committed || (mesh_has_servers(lb->committed) && !lb->committed->flows_max));
+	const bool grows = lb->ops->grow && (!lb->has_committed || mesh_has_servers(lb->committed));
 	const int tick_ms = grows || lb->ramps.due_ms ? GROW_MS : WORK_MS;
 	const bool works = is_work_due(lb);
 	struct error errors[3] = {0};
@@ -145,8 +143,8 @@ int fairlead_work(struct fairlead *lb)
 		errors[0].code = library_read_addresses(lb, &errors[0]);
 	if (works && lb->outliers_are_stale)
 		library_follow_outliers(lb);
-	if (lb->agent && library_agent->work(lb))
-		lb->stale |= lb->has_committed;
+	if (lb->agent)
+		library_agent->work(lb);
 	if ((lb->outliers && outliers_work(lb->outliers)) || slow_start_is_due(&lb->ramps))
 		lb->stale |= lb->has_committed;
 	if (lb->tick_ms != tick_ms) {

@@ -19,7 +19,7 @@ FLOORS = """
     agent/engine/image agent/engine/container agent/engine/balancer
     agent/engine/node agent/import agent/director agent/library
     agent/worker agent/static agent/show
-    agent/metrics
+    agent/metrics agent/supervisor
     agent/container agent/mesh
     agent/log agent/checks agent/resolver
     agent/oci agent/dns

@@ -174,29 +174,37 @@ int change_remove_server(struct change *c)
 		   ?: change_write(c);
 }
 
-static int add_resolved(const struct change *c, struct static_service *s)
+static int add_servers_of_name(const struct change *c, struct static_service *s, struct static_backend server)
 {
 	const json_t *row;
 	size_t i;
 
-	if (s->named_count && !c->servers)
-		return -EAGAIN;
-	for (const struct static_backend *entry = s->named; s->named && entry < s->named + s->named_count; entry++) {
-		json_array_foreach (c->servers, i, row) {
-			struct static_backend b = *entry;
-			struct host_port at;
+	json_array_foreach (c->servers, i, row) {
+		struct host_port at;
 
-			if (strcmp(json_text(row, "service"), s->name) != 0 ||
-			    strcmp(json_text(row, "name") ?: "", entry->name) != 0 ||
-			    !host_port_parse(json_text(row, "server"), &at) || !ip_address_parse(at.host, &b.address) ||
-			    mesh_find_backend(s, b.address, at.port))
-				continue;
-			if (!array_resize((void *)&s->backends, s->backend_count + 1, sizeof(b)))
-				return -ENOMEM;
-			b.port = at.port;
-			s->backends[s->backend_count++] = b;
-		}
+		if (strcmp(json_text(row, "service"), s->name) != 0)
+			continue;
+		if (strcmp(json_text(row, "name") ?: "", server.name) != 0)
+			continue;
+		if (!host_port_parse(json_text(row, "server"), &at) || !ip_address_parse(at.host, &server.address))
+			continue;
+		if (mesh_find_backend(s, server.address, at.port))
+			continue;
+		if (!array_resize((void *)&s->backends, s->backend_count + 1, sizeof(server)))
+			return -ENOMEM;
+		server.port = at.port;
+		s->backends[s->backend_count++] = server;
 	}
+	return 0;
+}
+
+static int add_resolved(const struct change *c, struct static_service *s)
+{
+	if (mesh_has_names(s) && !c->servers)
+		return -EAGAIN;
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		if (mesh_is_name(&s->backends[i]) && add_servers_of_name(c, s, s->backends[i]))
+			return -ENOMEM;
 	return 0;
 }
 

@@ -2,14 +2,10 @@
 #ifndef FL_AGENT_ENGINE_BALANCER_FILE_H
 #define FL_AGENT_ENGINE_BALANCER_FILE_H
 /* The store's services with servers as one mesh file. Pure. */
-#include "agent/static/overrides.h"
+#include "agent/static/mesh_file.h"
+#include "agent/supervisor/overrides.h"
 #include "control/store/servers.h"
 
-static inline void file_release_mesh(struct mesh **mesh)
-{
-	mesh_free(*mesh);
-}
-#define AUTO_MESH      __attribute__((cleanup(file_release_mesh)))
 #define AUTO_OVERRIDES __attribute__((cleanup(overrides_free)))
 
 /* A new reference, with the services sorted by name. names: an object whose keys choose them; NULL: all. Their overrides are added

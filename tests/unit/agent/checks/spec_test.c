@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "agent/checks/pattern.h"
+#include "agent/supervisor/targets.h"
 #include "control/base/cleanup.h"
 
 static void defaults_are_those_of_the_manual(void **state)
@@ -110,10 +111,10 @@ static void a_check_goes_to_a_port_of_its_protocol(void **state)
 	AUTO_FREE struct check_spec *dns = spec_of("{'type':'dns'}", NULL);
 
 	(void)state;
-	assert_ptr_equal(mesh_health_port(&service, http), &ports[1]);
-	assert_ptr_equal(mesh_health_port(&service, dns), &ports[0]);
+	assert_ptr_equal(targets_port(&service, http), &ports[1]);
+	assert_ptr_equal(targets_port(&service, dns), &ports[0]);
 	service.port_count = 1;
-	assert_ptr_equal(mesh_health_port(&service, http), &ports[0]);
+	assert_ptr_equal(targets_port(&service, http), &ports[0]);
 }
 
 static int match(const char *regex, const char *bytes, size_t size)

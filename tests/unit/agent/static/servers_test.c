@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /* Servers in a mesh file: what the parser refuses, and what the data plane is told. */
 #include "dataplane/library/convert.h"
-#include "agent/static/overrides.h"
+#include "agent/supervisor/overrides.h"
 
 #include "tests/unit/agent/static/documents.h"
 

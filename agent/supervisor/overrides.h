@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-#ifndef FL_AGENT_STATIC_OVERRIDES_H
-#define FL_AGENT_STATIC_OVERRIDES_H
+#ifndef FL_AGENT_SUPERVISOR_OVERRIDES_H
+#define FL_AGENT_SUPERVISOR_OVERRIDES_H
 /*
  * `fairlead drain`, `enable` and `weight`. An override is a backend's state or weight that differs from the file's.
  * RUN_DIR/overrides, and in a cluster the service's object, has a line for each:
@@ -12,8 +12,8 @@
  */
 #include <jansson.h>
 
-#include "agent/static/mesh_file.h"
 #include "control/base/host_port.h"
+#include "dataplane/library/mesh.h"
 
 #define OVERRIDES_FILE "overrides"
 
@@ -34,6 +34,8 @@ void overrides_free(struct overrides *all);
 
 /* Sets each backend's state and weight, and drops the overrides that have ended. */
 void overrides_apply(struct overrides *all, const struct mesh *mesh);
+/* The same for one service, but it drops none. */
+void overrides_apply_to_service(const struct overrides *all, const struct mesh *mesh, const struct static_service *service);
 /*
  * A later decision of the cluster ends a node's own override. `decided` lists keys: its values have no meaning. The two that append
  * to it return 0 or a negative errno.

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: BSD-2-Clause
-#include "agent/static/overrides.h"
+#include "agent/supervisor/overrides.h"
 
 #include <errno.h>
 #include <string.h>
 
-#include "agent/static/field.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
+#include "control/base/json_file.h"
 #include "dataplane/library/run_file.h"
 #include "lbtables/array.h"
 
@@ -113,9 +113,11 @@ void overrides_free(struct overrides *all)
 /* Its backends, and then the entries with names. NULL: past the last. */
 static struct static_backend *entry_at(const struct static_service *s, uint32_t i)
 {
-	return i < s->backend_count                    ? &s->backends[i]
-	       : i - s->backend_count < s->named_count ? &s->named[i - s->backend_count]
-						       : NULL;
+	if (i < s->backend_count)
+		return &s->backends[i];
+	if (i - s->backend_count < s->named_count)
+		return &s->named[i - s->backend_count];
+	return NULL;
 }
 
 /* address: what the host stands for, if it is no name. */
@@ -126,13 +128,19 @@ static bool is_at(const struct static_backend *b, const char *host, struct ip_ad
 
 static int file_value(const struct static_backend *b, bool is_weight)
 {
-	return mesh_is_resolved(b) ? NO_VALUE : is_weight ? b->file_weight : (int)b->file_state;
+	if (mesh_is_resolved(b))
+		return NO_VALUE;
+	return is_weight ? b->file_weight : (int)b->file_state;
 }
 
 /* A namespace has a weight, and on this node needs its interface to leave the state "down". */
 static bool suits(const struct mesh *mesh, const struct static_backend *b, const struct override *o)
 {
-	return b->node == MESH_NO_NODE || (o->is_weight ? o->value != 0 : b->node != mesh->self || *b->interface);
+	if (b->node == MESH_NO_NODE)
+		return true;
+	if (o->is_weight)
+		return o->value != 0;
+	return b->node != mesh->self || *b->interface;
 }
 
 static void set(struct static_backend *b, const struct override *o)
@@ -151,31 +159,37 @@ static bool apply_one(const struct override *o, const struct mesh *mesh, const s
 
 	(void)ip_address_parse(o->backend.host, &address);
 	for (uint32_t i = 0; (b = entry_at(s, i)); i++) {
-		if (!is_at(b, o->backend.host, address) || b->port != o->backend.port || file_value(b, o->is_weight) != o->was ||
-		    !suits(mesh, b, o))
+		if (!is_at(b, o->backend.host, address) || b->port != o->backend.port)
+			continue;
+		if (file_value(b, o->is_weight) != o->was || !suits(mesh, b, o))
 			continue;
 		set(b, o);
-		for (uint32_t j = 0; i >= s->backend_count && j < s->backend_count; j++)
+		for (uint32_t j = 0; mesh_is_name(b) && j < s->backend_count; j++)
 			if (s->backends[j].name == b->name)
 				set(&s->backends[j], o);
 		return true;
 	}
-	return o->was == NO_VALUE && s->named_count;
+	return o->was == NO_VALUE && mesh_has_names(s);
 }
 
-static void apply_to_service(const struct overrides *all, const struct mesh *mesh, const struct static_service *s)
+static void apply_list(const struct overrides *list, const struct mesh *mesh, const struct static_service *s)
 {
-	const struct overrides *lists[] = {all->below, all};
+	for (size_t i = 0; i < list->count; i++)
+		if (!strcmp(list->at[i].service, s->name))
+			apply_one(&list->at[i], mesh, s);
+}
+
+void overrides_apply_to_service(const struct overrides *all, const struct mesh *mesh, const struct static_service *s)
+{
 	struct static_backend *b;
 
 	for (uint32_t i = 0; (b = entry_at(s, i)); i++) {
 		b->weight = b->file_weight;
 		b->state = b->file_state;
 	}
-	for (int list = !all->below; list < 2; list++)
-		for (size_t i = 0; i < lists[list]->count; i++)
-			if (!strcmp(lists[list]->at[i].service, s->name))
-				apply_one(&lists[list]->at[i], mesh, s);
+	if (all->below)
+		apply_list(all->below, mesh, s);
+	apply_list(all, mesh, s);
 }
 
 void overrides_apply(struct overrides *all, const struct mesh *mesh)
@@ -190,25 +204,37 @@ void overrides_apply(struct overrides *all, const struct mesh *mesh)
 	}
 	all->count = kept;
 	for (uint32_t i = 0; i < mesh->service_count; i++)
-		apply_to_service(all, mesh, &mesh->services[i]);
+		overrides_apply_to_service(all, mesh, &mesh->services[i]);
+}
+
+static void export_to_service(const struct override *o, const json_t *service)
+{
+	json_t *backend;
+	size_t i;
+
+	json_array_foreach (json_object_get(service, "backends"), i, backend) {
+		struct host_port at;
+
+		if (!host_port_parse(json_text(backend, "address") ?: "", &at))
+			continue;
+		if (strcmp(at.host, o->backend.host) != 0 || json_number_or(backend, "port", 0) != o->backend.port)
+			continue;
+		if (o->is_weight)
+			json_object_set_new(backend, "weight", json_integer(o->value));
+		else
+			json_object_set_new(backend, "state", json_string(mesh_state_names[o->value]));
+	}
 }
 
 void overrides_export(const struct overrides *all, json_t *file)
 {
-	for (size_t i = 0; i < all->count; i++) {
-		const struct override *o = &all->at[i];
-		json_t *service, *backend;
-		size_t s, b;
+	const json_t *service;
+	size_t s;
 
+	for (size_t i = 0; i < all->count; i++)
 		json_array_foreach (json_object_get(file, "services"), s, service)
-			json_array_foreach (
-			    strcmp(json_text(service, "name") ?: "", o->service) ? NULL : json_object_get(service, "backends"), b,
-			    backend)
-				if (!strcmp(mesh_field_backend(backend).text, host_port_text(&o->backend).text))
-					json_object_set_new(backend, o->is_weight ? "weight" : "state",
-							    o->is_weight ? json_integer(o->value)
-									 : json_string(mesh_state_names[o->value]));
-	}
+			if (!strcmp(json_text(service, "name") ?: "", all->at[i].service))
+				export_to_service(&all->at[i], service);
 }
 
 struct host_port overrides_host_port(const struct static_backend *b)
@@ -219,56 +245,84 @@ struct host_port overrides_host_port(const struct static_backend *b)
 	return at;
 }
 
-/* 2: it has that very port; 1: it listens there, or the user names no port; 0: it is not meant. */
-static int rate_match(const struct static_service *s, const struct static_backend *b, const struct host_port *at,
-		      struct ip_address address)
-{
-	bool listens = !at->port;
+/* The backend that a user means. */
+struct selection {
+	const char *text;
+	struct host_port at;
+	struct ip_address address; /* none for a name */
+	backend_visitor *visit;
+	void *context;
+};
 
-	if (!is_at(b, at->host, address))
-		return 0;
+static bool is_selected(const struct selection *meant, const struct static_service *s, const struct static_backend *b)
+{
+	if (!is_at(b, meant->at.host, meant->address))
+		return false;
 	for (uint32_t i = 0; i < s->port_count; i++)
-		listens |= mesh_server_port(b, &s->ports[i]) == at->port;
-	return listens + (at->port && b->port == at->port);
+		if (mesh_server_port(b, &s->ports[i]) == meant->at.port)
+			return true;
+	return !meant->at.port;
+}
+
+static int select_everywhere(const struct selection *meant, const struct mesh *mesh, struct error *error)
+{
+	const struct static_backend *b;
+	bool is_found = false;
+
+	for (uint32_t s = 0; s < mesh->service_count; s++) {
+		for (uint32_t i = 0; (b = entry_at(&mesh->services[s], i)); i++) {
+			if (!is_selected(meant, &mesh->services[s], b))
+				continue;
+			if (meant->visit(meant->context, &mesh->services[s], b, error))
+				return error->code;
+			is_found = true;
+		}
+	}
+	if (!is_found)
+		return error_set(error, -ENOENT, "no service has a backend %s; see: fairlead backends", meant->text);
+	return 0;
+}
+
+/* A backend with that very port comes before those that listen there by a port's target. */
+static int select_one(const struct selection *meant, const struct static_service *s, struct error *error)
+{
+	const struct static_backend *b, *found = NULL;
+	struct host_port example = meant->at;
+	uint32_t matches = 0;
+
+	for (uint32_t i = 0; (b = entry_at(s, i)); i++) {
+		if (!is_selected(meant, s, b))
+			continue;
+		if (meant->at.port && b->port == meant->at.port)
+			return meant->visit(meant->context, s, b, error);
+		found = b;
+		matches++;
+	}
+	if (!found)
+		return error_set(error, -ENOENT, "service %s has no backend %s; see: fairlead backends --service %s", s->name,
+				 meant->text, s->name);
+	if (matches == 1)
+		return meant->visit(meant->context, s, found, error);
+	example.port = mesh_server_port(found, s->ports);
+	return error_set(error, -EINVAL, "service %s has %u backends at %s; add the port, as in %s", s->name, matches, meant->text,
+			 host_port_text(&example).text);
 }
 
 int overrides_select(const struct mesh *mesh, const char *service, const char *backend, backend_visitor *visit, void *context,
 		     struct error *error)
 {
 	const struct static_service *only = service ? mesh_find_service(mesh, service) : NULL;
-	const struct static_backend *b, *found = NULL;
-	struct ip_address address = {0};
-	uint32_t matches = 0;
-	struct host_port at;
+	struct selection meant = {.text = backend, .visit = visit, .context = context};
 
 	if (service && !only)
 		return error_set(error, -ENOENT, "no service is called \"%s\"; see: fairlead services", json_shown(service).text);
-	if (!host_port_parse(backend, &at))
+	if (!host_port_parse(backend, &meant.at))
 		return error_set(error, -EINVAL, "\"%s\" is not a backend; write ADDRESS or ADDRESS:PORT, for IPv6 [ADDRESS]:PORT",
 				 json_shown(backend).text);
-	(void)ip_address_parse(at.host, &address);
-	for (const struct static_service *s = only ?: mesh->services; s < (only ? only + 1 : mesh->services + mesh->service_count);
-	     s++) {
-		for (uint32_t i = 0; (b = entry_at(s, i)); i++) {
-			const int match = rate_match(s, b, &at, address);
-
-			if (only && match == 2)
-				return visit(context, s, b, error);
-			if (!only && match && visit(context, s, b, error))
-				return error->code;
-			matches += match != 0;
-			found = match ? b : found;
-		}
-	}
-	if (!only)
-		return found ? 0 : error_set(error, -ENOENT, "no service has a backend %s; see: fairlead backends", backend);
-	if (!found)
-		return error_set(error, -ENOENT, "service %s has no backend %s; see: fairlead backends --service %s", service,
-				 backend, service);
-	at.port = mesh_server_port(found, only->ports);
-	return matches == 1 ? visit(context, only, found, error)
-			    : error_set(error, -EINVAL, "service %s has %u backends at %s; add the port, as in %s", service,
-					matches, backend, host_port_text(&at).text);
+	(void)ip_address_parse(meant.at.host, &meant.address);
+	if (only)
+		return select_one(&meant, only, error);
+	return select_everywhere(&meant, mesh, error);
 }
 
 static bool has_same_key(const struct override *a, const struct override *b)
@@ -411,7 +465,7 @@ static int set_override(void *context, const struct static_service *s, const str
 			c->next.at[kept++] = c->next.at[i];
 	c->next.count = kept;
 	c->last = (struct override_result){s, b, c->last.count + 1};
-	apply_to_service(&c->next, c->mesh, s);
+	overrides_apply_to_service(&c->next, c->mesh, s);
 	if (o.value == (o.is_weight ? b->weight : (int)b->state) &&
 	    !(o.is_weight && mesh_is_resolved(b))) /* its record's may change */
 		return 0;
@@ -434,9 +488,18 @@ int overrides_command(struct overrides *all, const struct mesh *mesh, const char
 
 	if ((!weighs && !drains && strcmp(words[0], "enable") != 0) || (backend != 1 && backend != 2))
 		return error_set(reply, -EINVAL, "the daemon does not know this command; restart it after an upgrade");
-	c.wanted.value = weighs ? parse_value(c.weight, true) : drains ? DP_DRAIN : DP_ACTIVE;
-	err = !text || overrides_parse(text, &c.next) ? error_set(reply, -ENOMEM, "out of memory") : 0;
-	err = err ?: overrides_select(mesh, backend == 2 ? words[1] : NULL, words[backend], set_override, &c, reply) ?: run_dir ? overrides_store(run_dir, &c.next, reply) : 0;
+	if (!text)
+		return error_set(reply, -ENOMEM, "out of memory");
+	c.wanted.value = drains ? DP_DRAIN : DP_ACTIVE;
+	if (weighs)
+		c.wanted.value = parse_value(c.weight, true);
+	err = overrides_parse(text, &c.next);
+	if (err)
+		error_set(reply, err, "out of memory");
+	if (!err)
+		err = overrides_select(mesh, backend == 2 ? words[1] : NULL, words[backend], set_override, &c, reply);
+	if (!err && run_dir)
+		err = overrides_store(run_dir, &c.next, reply);
 	overrides_free(err ? &c.next : all);
 	if (!err)
 		*all = c.next;

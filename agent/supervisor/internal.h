@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_AGENT_SUPERVISOR_INTERNAL_H
+#define FL_AGENT_SUPERVISOR_INTERNAL_H
+#include "agent/checks/checks.h"
+#include "agent/resolver/resolver.h"
+#include "agent/supervisor/refusals.h"
+#include "agent/supervisor/supervisor.h"
+#include "dataplane/plan.h"
+
+/* What the supervisor keeps beside a service in force. That owns only its arrays `backends` and `named`, and borrows the rest. */
+struct supervised {
+	struct static_service configured; /* one of the owners of its arrays */
+	bool is_due;                      /* for supervised_derive */
+	struct static_backend *previous;  /* the last result of that, while is_due. Its pointers may dangle */
+	uint32_t previous_count;
+	bool cannot_check;    /* so its servers count as failed */
+	bool retries;         /* a program or a route may yet come */
+	struct error problem; /* as supervisor_problem has it */
+	uint64_t *warnings;   /* digests of those that are logged and still hold */
+	size_t warning_count;
+	uint64_t updated; /* a digest of its weights and states at the last supervisor_update */
+};
+
+struct supervisor {
+	struct supervisor_options options;
+	struct mesh *mesh;
+	struct supervised *services; /* beside mesh->services */
+	bool is_unfinished;          /* a service is due */
+	bool has_new_servers;        /* that the checks do not know */
+	bool lacks_checks;           /* the last attempt to set them has failed */
+	uint64_t generation;
+	uint64_t retry_ms;
+	unsigned int news; /* for the next supervisor_work */
+	struct error logged;
+
+	int events;            /* an epoll set */
+	struct checks *checks; /* NULL: SUPERVISOR_TRIAL */
+	struct resolver *resolver;
+	struct dp_plan sources; /* only its substitutes, for the checks */
+	struct dp_view *view;   /* until the end of supervisor_work; may be NULL */
+	struct refusals refusals;
+	struct overrides overrides;
+	char *undone_overrides; /* their text before the last command */
+};
+
+static inline void supervisor_log(const struct supervisor *s, const char *line)
+{
+	s->options.log(s->options.context, line);
+}
+
+/* service.c. index: in s->mesh. Both return 0 or -ENOMEM, and the service then stays due. */
+int supervised_take(struct supervisor *s, uint32_t index, const struct static_service *configured);
+int supervised_derive(struct supervisor *s, uint32_t index);
+void supervised_free(struct supervised *service, struct static_service *in_force);
+
+/* follow.c */
+/* Derives the services that are due, and gives their servers to the checks. -EAGAIN: it needs another call. */
+int supervisor_advance(struct supervisor *s, struct error *error);
+void supervisor_take_answers(struct supervisor *s);
+void supervisor_free_mesh(struct mesh *mesh, struct supervised *services);
+
+/* commands.c */
+void supervisor_store_overrides(const struct supervisor *s);
+#endif
