@@ -12,7 +12,14 @@
 #include "dataplane/library/rules.h"
 #include "lbtables/director/director.h"
 
-static const char *const service_keys[] = {MESH_SERVER_SERVICE_KEYS, NULL};
+void mesh_servers_keys(const char **keys)
+{
+	while (*keys)
+		keys++;
+	SERVER_OPTIONS_FOR_EACH (option)
+		*keys++ = option->key;
+	*keys = NULL;
+}
 
 static const char *first_given(const struct json_place *object, const char *const *keys)
 {
@@ -40,7 +47,9 @@ int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struc
 	static const char *const server_keys[] = {"port", "forward", "check", "backup", NULL};
 	static const char only_servers[] = "applies only to servers, which are backends without \"node\"; remove one of the two";
 	const struct json_place backends = json_place_member(place, "backends");
+	const char *service_keys[SERVER_OPTIONS_MAX] = {NULL};
 
+	mesh_servers_keys(service_keys);
 	service->has_servers = !has_nodes || first_given(place, service_keys);
 	for (size_t i = 0; i < json_array_size(backends.value); i++) {
 		const struct json_place item = json_place_item(&backends, i);
@@ -85,13 +94,10 @@ static int read_forward(const struct json_place *object, uint8_t *forward)
 	return rc;
 }
 
-static int read_flags(const struct json_place *object, const char *key, uint32_t if_true, uint32_t if_false, uint32_t *flags)
+static int check_boolean(const struct json_place *place)
 {
-	const struct json_place place = json_place_member(object, key);
-
-	if (json_place_given(&place) && !json_is_boolean(place.value))
-		return json_place_error(&place, -EINVAL, "must be true or false, without quotes");
-	*flags |= json_is_true(place.value) ? if_true : json_is_false(place.value) ? if_false : 0;
+	if (json_place_given(place) && !json_is_boolean(place->value))
+		return json_place_error(place, -EINVAL, "must be true or false, without quotes");
 	return 0;
 }
 
@@ -99,13 +105,16 @@ static int read_limits(const struct json_place *object, struct static_backend *s
 {
 	static const struct json_range range = {1, MESH_CONNECTIONS_MAX, "a number of connections", NULL};
 	const struct json_place limit = json_place_member(object, "max_connections");
-	uint32_t backup = 0;
+	const struct json_place backup = json_place_member(object, "backup");
 	int64_t number = 0;
-	const int rc = (json_place_given(&limit) ? json_place_integer(&limit, &range, &number) : 0)
-			   ?: read_flags(object, "backup", 1, 0, &backup);
+	int rc = 0;
 
+	if (json_place_given(&limit))
+		rc = json_place_integer(&limit, &range, &number);
+	if (rc == 0)
+		rc = check_boolean(&backup);
 	server->max_connections = (uint32_t)number;
-	server->backup = backup;
+	server->backup = json_is_true(backup.value);
 	return rc;
 }
 
@@ -228,28 +237,40 @@ int mesh_servers_read_timeouts(const struct json_place *place, uint32_t *tcp_s, 
 	return json_place_object(place, keys) ?: read_timeout(place, "tcp", tcp_s) ?: read_timeout(place, "udp", udp_s);
 }
 
-static int read_on_down(const struct json_place *object, uint32_t *flags)
+static int read_option(const struct json_place *place, const struct server_option *option, struct director_options *to)
 {
-	static const char *const words[] = {"keep", "reset", NULL};
-	const struct json_place place = json_place_member(object, "on_down");
-	unsigned int choice = 0;
-	const int rc = json_place_given(&place) ? json_place_choice(&place, words, &choice) : 0;
+	unsigned int value = 0;
+	int64_t number = 0;
+	int rc;
 
-	*flags |= choice ? LB_POOL_RESETS : 0;
+	if (option->kind == SERVER_OPTION_SWITCH) {
+		rc = check_boolean(place);
+		value = json_is_true(place->value);
+	} else if (option->kind == SERVER_OPTION_CHOICE) {
+		rc = json_place_choice(place, option->words, &value);
+	} else {
+		rc = json_place_integer(place, &(struct json_range){1, option->max, option->noun, NULL}, &number);
+		value = (unsigned int)number;
+	}
+	if (rc == 0)
+		server_option_set(option, value, to);
 	return rc;
 }
 
-static int read_options(const struct json_place *place, struct director_options *o)
+static int read_options(const struct json_place *service, struct director_options *to)
 {
-	const struct json_place timeouts = json_place_member(place, "timeouts");
+	const struct json_place timeouts = json_place_member(service, "timeouts");
+	int rc = 0;
 
-	return read_flags(place, "port_reuse", 0, LB_POOL_RESTS_PORTS, &o->flags)
-		   ?: read_flags(place, "proxy_protocol", LB_POOL_PROXY, 0, &o->flags)
-		   ?: read_flags(place, "udp_one_reply", LB_POOL_ONE_REPLY, LB_POOL_MANY_REPLIES, &o->flags)
-		   ?: read_flags(place, "udp_per_datagram", LB_POOL_PER_DATAGRAM, 0, &o->flags)
-		   ?: read_flags(place, "hairpin", 0, LB_POOL_NO_HAIRPIN, &o->flags)
-		   ?: read_on_down(place, &o->flags)
-		   ?: json_place_given(&timeouts) ? mesh_servers_read_timeouts(&timeouts, &o->tcp_timeout_s, &o->udp_timeout_s) : 0;
+	SERVER_OPTIONS_FOR_EACH (option) {
+		const struct json_place place = json_place_member(service, option->key);
+
+		if (rc == 0 && server_option_is_simple(option) && json_place_given(&place))
+			rc = read_option(&place, option, to);
+	}
+	if (rc == 0 && json_place_given(&timeouts))
+		rc = mesh_servers_read_timeouts(&timeouts, &to->tcp_timeout_s, &to->udp_timeout_s);
+	return rc;
 }
 
 /* The rules cannot see a key that has its default value. */
@@ -268,7 +289,6 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 	const struct json_place check = json_place_member(place, "check");
 	const struct json_place backends = json_place_member(place, "backends");
 	const struct json_place sources = json_place_member(place, "sources");
-	const struct json_place gue_port = json_place_member(place, "gue_port");
 	struct error error;
 	int rc;
 
@@ -280,8 +300,6 @@ int mesh_servers_read(const struct json_place *place, struct static_service *ser
 		rc = read_servers(&backends, service);
 	if (rc == 0 && json_place_given(&sources))
 		rc = read_sources(&sources, service);
-	if (rc == 0 && json_place_given(&gue_port))
-		rc = mesh_field_port(&gue_port, &service->gue_port);
 	if (rc == 0 && mesh_health_finish(service, &error))
 		rc = json_place_error(place, error.code, "%s", error.message);
 	return rc < 0 ? rc : refuse_mesh_options(place, service);

@@ -4,11 +4,10 @@
 /* Reads the keys that apply only to servers: backends without "node" (docs/servers.md). */
 #include "agent/static/json_place.h"
 #include "agent/static/mesh_file.h"
+#include "lbtables/rules/server_options.h"
 
-#define MESH_SERVER_SERVICE_KEYS                                                                                \
-	"forward", "sources", "gue_port", "check", "timeouts", "port_reuse", "proxy_protocol", "udp_one_reply", \
-	    "udp_per_datagram", "on_down", "hairpin"
-
+/* Appends at most SERVER_OPTIONS_MAX keys to a list that ends with NULL. */
+void mesh_servers_keys(const char **keys);
 /* Sets service->has_servers, and refuses a service that mixes the two kinds of backends or their keys. */
 int mesh_servers_recognize(const struct json_place *place, bool has_nodes, struct static_service *service);
 /* The service's ports and options must have been read. mesh_free frees the result, after an error too. */

@@ -182,8 +182,8 @@ static int read_allowed(const struct json_place *place, struct static_service *s
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
 			struct static_service *service)
 {
-	const char *keys[18 + BALANCING_OPTIONS_MAX] = {
-	    "name", "ports", "allow", "ring_size", "backends", MESH_SERVER_SERVICE_KEYS, reader->in_cluster ? "constraints" : NULL};
+	const char *keys[7 + SERVER_OPTIONS_MAX + BALANCING_OPTIONS_MAX] = {
+	    "name", "ports", "allow", "ring_size", "backends", reader->in_cluster ? "constraints" : NULL};
 	const struct json_place constraints = json_place_member(place, "constraints");
 	const struct json_place name = json_place_member(place, "name");
 	const struct json_place ports = json_place_member(place, "ports");
@@ -199,6 +199,7 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 	if (rc < 0)
 		return rc;
 	*service->owners = 1;
+	mesh_servers_keys(keys);
 	mesh_balancing_keys(keys);
 	rc = json_place_object(place, keys);
 	if (rc == 0)

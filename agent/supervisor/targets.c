@@ -179,7 +179,7 @@ static void set_way(struct check_target *target, const struct host *host, const 
 	way->frontend_count = frontends->count;
 	way->needs_one = !has_addresses(&s->balancing);
 	way->forward = forward;
-	way->tunnel_port = s->gue_port ?: DIRECTOR_GUE_PORT;
+	way->tunnel_port = mesh_gue_port(s);
 	way->port = port->published;
 	way->udp = port->protocol == IPPROTO_UDP;
 	for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++)

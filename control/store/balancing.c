@@ -151,13 +151,24 @@ static bool allows_ipv6(const Fl__ServiceSpec *spec)
 	return false;
 }
 
+/* Of a service with servers: the label that needs the highest level. */
+static const char *newest_server_label(const Fl__ServiceSpec *spec)
+{
+	const char *newest = SERVERS_LABEL "*";
+
+	for (size_t i = 0; i < spec->n_labels; i++)
+		if (servers_label_level(spec->labels[i]->key) > servers_label_level(newest))
+			newest = spec->labels[i]->key;
+	return newest;
+}
+
 /* An older manager cannot read a list with IPv6, and would block all clients when it leads. */
 int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error)
 {
 	if (scale_is_automatic(spec))
 		return check_level(view, SCALE_LEVEL, SCALE_LABEL, error);
 	if (service_has_pool(spec))
-		return check_level(view, BALANCING_SERVERS_LEVEL, SERVERS_LABEL "*", error);
+		return check_level(view, servers_label_level(newest_server_label(spec)), newest_server_label(spec), error);
 	return allows_ipv6(spec) ? check_level(view, BALANCING_IPV6_LEVEL, ACCESS_LABEL " with IPv6 addresses", error) : 0;
 }
 
@@ -243,8 +254,8 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 			return refuse_node(option->label, "service", service->spec->name, error);
 		if (level < SCALE_LEVEL && scale_is_automatic(service->spec))
 			return refuse_node(SCALE_LABEL, "service", service->spec->name, error);
-		if (level < BALANCING_SERVERS_LEVEL && service_has_pool(service->spec))
-			return refuse_node(SERVERS_LABEL "*", "service", service->spec->name, error);
+		if (service_has_pool(service->spec) && level < servers_label_level(newest_server_label(service->spec)))
+			return refuse_node(newest_server_label(service->spec), "service", service->spec->name, error);
 		if (level < BALANCING_IPV6_LEVEL && allows_ipv6(service->spec))
 			return refuse_node(ACCESS_LABEL " with IPv6 addresses", "service", service->spec->name, error);
 	}

@@ -8,6 +8,7 @@
 #include "control/base/host_port.h"
 #include "control/base/json_auto.h"
 #include "lbtables/rules/access.h"
+#include "lbtables/rules/server_options.h"
 
 #define LABEL(name)  BALANCING_LABEL_PREFIX name
 #define CHECKS_LABEL LABEL("check.")
@@ -22,23 +23,9 @@ struct row {
 	enum form form;
 };
 
-/* The first row of each list applies to tasks too. */
-static const struct row service_rows[] = {
-    {ACCESS_LABEL, "allow", LIST},
-    {LABEL("forward"), "forward", WORD},
-    {LABEL("sources"), "sources", LIST},
-    {LABEL("gue-port"), "gue_port", WORD},
-    {LABEL("timeouts"), "timeouts", PAIRS},
-    {LABEL("port-reuse"), "port_reuse", WORD},
-    {LABEL("proxy-protocol"), "proxy_protocol", WORD},
-    {LABEL("udp-one-reply"), "udp_one_reply", WORD},
-    {LABEL("udp-per-datagram"), "udp_per_datagram", WORD},
-    {LABEL("on-down"), "on_down", WORD},
-    {LABEL("hairpin"), "hairpin", WORD},
-    {LABEL("ring-size"), "ring_size", WORD},
-    {LABEL("check"), "check", JSON},
-    {0},
-};
+static const struct row allow_row = {ACCESS_LABEL, "allow", LIST}; /* it applies to tasks too */
+static const struct row ring_size_row = {LABEL("ring-size"), "ring_size", WORD};
+/* The first applies to tasks too. */
 static const struct row cluster_rows[] = {
     {BALANCING_FAMILIES_LABEL, "families", LIST},
     {LABEL("timeouts"), "timeouts", PAIRS},
@@ -54,6 +41,13 @@ static struct row row_of(const struct balancing_option *option)
 	return (struct row){option->label, option->key, option->is_list ? LIST : WORD};
 }
 
+static struct row row_of_server_option(const struct server_option *option)
+{
+	static const enum form forms[] = {[SERVER_OPTION_LIST] = LIST, [SERVER_OPTION_PAIRS] = PAIRS, [SERVER_OPTION_JSON] = JSON};
+
+	return (struct row){option->label, option->key, forms[option->kind]};
+}
+
 static bool has_row(const struct row *rows, const char *key)
 {
 	while (rows->label && strcmp(rows->label, key) != 0)
@@ -67,10 +61,21 @@ static const char *after(const char *prefix, const char *key)
 	return strncmp(key, prefix, strlen(prefix)) ? NULL : key + strlen(prefix);
 }
 
+uint32_t servers_label_level(const char *key)
+{
+	if (after(SERVERS_LABEL, key) || after(CHECKS_LABEL, key))
+		return BALANCING_SERVERS_LEVEL;
+	if (!strcmp(key, SERVERS_APPLIED_LABEL) || !strcmp(key, ring_size_row.label))
+		return BALANCING_SERVERS_LEVEL;
+	SERVER_OPTIONS_FOR_EACH (option)
+		if (!strcmp(key, option->label))
+			return option->level ?: BALANCING_SERVERS_LEVEL;
+	return 0;
+}
+
 bool servers_is_label(const char *key)
 {
-	return after(SERVERS_LABEL, key) || after(CHECKS_LABEL, key) || !strcmp(key, SERVERS_APPLIED_LABEL) ||
-	       has_row(service_rows + 1, key);
+	return servers_label_level(key);
 }
 
 bool servers_is_cluster_label(const char *key)
@@ -199,8 +204,10 @@ json_t *servers_entry(const Fl__ServiceSpec *spec, struct error *error)
 		json_object_set(entry, "constraints", constraints);
 	BALANCING_FOR_EACH (option)
 		read_row(row_of(option), spec->labels, spec->n_labels, entry);
-	for (const struct row *row = service_rows; row->label; row++)
-		read_row(*row, spec->labels, spec->n_labels, entry);
+	read_row(allow_row, spec->labels, spec->n_labels, entry);
+	read_row(ring_size_row, spec->labels, spec->n_labels, entry);
+	SERVER_OPTIONS_FOR_EACH (option)
+		read_row(row_of_server_option(option), spec->labels, spec->n_labels, entry);
 	json_object_set_new(entry, "backends", json_array());
 	return read_servers(spec, json_object_get(entry, "backends"), error) ? NULL : steal_ptr(&entry);
 }
@@ -252,6 +259,12 @@ static void write_label(const char *label, json_t *value, enum form form, json_t
 		json_object_set_new(labels, label, json_string(text));
 }
 
+static void write_row(struct row row, const json_t *from, json_t *labels)
+{
+	if (row.key)
+		write_label(row.label, json_object_get(from, row.key), row.form, labels);
+}
+
 static void write_server(json_t *server, json_t *labels)
 {
 	AUTO_JSON json_t *keys = json_copy(server);
@@ -280,10 +293,11 @@ void servers_write_labels(const json_t *entry, json_t *labels)
 	json_object_foreach_safe(labels, next, key, value) if (after(SERVERS_LABEL, key) || after(CHECKS_LABEL, key))
 	    json_object_del(labels, key);
 	BALANCING_FOR_EACH (option)
-		if (option->key)
-			write_label(option->label, json_object_get(entry, option->key), row_of(option).form, labels);
-	for (const struct row *row = service_rows; row->label; row++)
-		write_label(row->label, json_object_get(entry, row->key), row->form, labels);
+		write_row(row_of(option), entry, labels);
+	write_row(allow_row, entry, labels);
+	write_row(ring_size_row, entry, labels);
+	SERVER_OPTIONS_FOR_EACH (option)
+		write_row(row_of_server_option(option), entry, labels);
 	json_array_foreach (json_object_get(entry, "backends"), i, value)
 		write_server(value, labels);
 	json_object_foreach (labels, key, value)
@@ -295,7 +309,7 @@ void servers_write_labels(const json_t *entry, json_t *labels)
 void servers_write_cluster_labels(const json_t *file, json_t *labels)
 {
 	for (const struct row *row = cluster_rows; row->label; row++)
-		write_label(row->label, json_object_get(file, row->key), row->form, labels);
+		write_row(*row, file, labels);
 }
 
 bool servers_copy_flows(const Fl__ClusterSpec *spec)

@@ -16,6 +16,8 @@
 /* Whether only a service with servers, or only a cluster with such services, has a use for the label. */
 bool servers_is_label(const char *key);
 bool servers_is_cluster_label(const char *key);
+/* The feature level that every node must report for such a label of a service. 0: it is none. */
+uint32_t servers_label_level(const char *key);
 /* Whether it has such a label. Its list of servers may be empty. spec may be NULL. */
 bool service_has_pool(const Fl__ServiceSpec *spec);
 

@@ -176,7 +176,7 @@ static struct director_server server_of(const struct host *host, const struct st
 	    .addr_be = ip_address_to4(static_server_address(host, b)).s_addr,
 	    .address6 = ip_address_to6(static_server_address(host, b)),
 	    .port_be = htons(b->port),
-	    .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(service->gue_port ?: DIRECTOR_GUE_PORT) : 0,
+	    .tunnel_port_be = forward == LB_FORWARD_GUE ? htons(mesh_gue_port(service)) : 0,
 	    .max_connections = b->max_connections,
 	    .weight = b->weight,
 	    .forward = forward,

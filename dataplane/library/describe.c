@@ -2,6 +2,7 @@
 #include "dataplane/library/describe.h"
 
 #include "dataplane/library/abi.h"
+#include "lbtables/rules/server_options.h"
 
 static struct fairlead_address address4(struct in_addr address)
 {
@@ -119,15 +120,24 @@ static void describe_backend(const struct mesh *mesh, const struct static_backen
 	to->address6 = address6(b->address6);
 }
 
+static const char *describe_options(const struct static_service *s, struct dp_plan *room)
+{
+	char *line = dp_plan_take(room, BALANCING_LINE_SIZE, 1);
+
+	if (!line)
+		return NULL;
+	balancing_format_line(&s->balancing, line);
+	SERVER_OPTIONS_FOR_EACH (option)
+		server_option_append(option, &s->server_options, line, BALANCING_LINE_SIZE);
+	return line;
+}
+
 struct fairlead_service library_describe_service(const struct mesh *mesh, const struct static_service *s, struct dp_plan *room)
 {
 	struct fairlead_backend *backends = dp_plan_take(room, s->backend_count + 1, sizeof(*backends));
 	struct fairlead_range *allow = dp_plan_take(room, s->allowed_count, sizeof(*allow));
 	struct fairlead_port *ports = dp_plan_take(room, s->port_count, sizeof(*ports));
-	char *options = dp_plan_take(room, BALANCING_LINE_SIZE, 1);
 
-	if (options)
-		balancing_format_line(&s->balancing, options);
 	for (uint32_t i = 0; backends && i < s->backend_count; i++)
 		describe_backend(mesh, &s->backends[i], &backends[i]);
 	for (uint32_t i = 0; allow && i < s->allowed_count; i++)
@@ -142,12 +152,12 @@ struct fairlead_service library_describe_service(const struct mesh *mesh, const 
 	    .port_count = s->port_count,
 	    .backends = backends,
 	    .backend_count = s->backend_count,
-	    .options = options,
+	    .options = describe_options(s, room),
 	    .allow = allow,
 	    .allow_count = s->allowed_count,
 	    .ring_size = s->ring_size,
 	    .forward = s->has_servers ? forward_of(s->forward) : 0,
-	    .gue_port = s->gue_port,
+	    .gue_port = (uint16_t)s->server_options.gue_port,
 	    .sources = list_addresses(s->sources, s->source_count, room),
 	    .source_count = s->source_count,
 	    .tcp_timeout_s = s->server_options.tcp_timeout_s,

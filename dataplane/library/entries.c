@@ -10,6 +10,7 @@
 #include "lbtables/director/director.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/packet/vtep6.h"
+#include "lbtables/rules/server_options.h"
 
 _Static_assert((int)FAIRLEAD_IPV4 == BALANCING_IPV4 && (int)FAIRLEAD_IPV6 == BALANCING_IPV6, "");
 _Static_assert((int)FAIRLEAD_ACTIVE == DP_ACTIVE && (int)FAIRLEAD_DRAIN == DP_DRAIN && (int)FAIRLEAD_DOWN == DP_DOWN, "");
@@ -326,6 +327,14 @@ static const struct balancing_option *find_option(const char *key)
 	return NULL;
 }
 
+static const struct server_option *find_server_option(const char *key)
+{
+	SERVER_OPTIONS_FOR_EACH (option)
+		if (server_option_is_simple(option) && !strcmp(key, option->key))
+			return option;
+	return NULL;
+}
+
 static int refuse_option(const char *key)
 {
 	char known[BALANCING_LINE_SIZE] = "";
@@ -333,35 +342,58 @@ static int refuse_option(const char *key)
 	BALANCING_FOR_EACH (option)
 		if (option->key)
 			snprintf(known + strlen(known), sizeof(known) - strlen(known), "%s%s", *known ? ", " : "", option->key);
+	SERVER_OPTIONS_FOR_EACH (option)
+		if (server_option_is_simple(option))
+			snprintf(known + strlen(known), sizeof(known) - strlen(known), ", %s", option->key);
 	return REFUSE(".options: \"%.40s\" is no option of the form KEY=VALUE; the keys are %s", key, known);
 }
 
-static int read_options(const char *text, struct balancing *to)
+/* The rows of both tables that a line has named so far. */
+struct seen_options {
+	const void *rows[BALANCING_OPTIONS_MAX + SERVER_OPTIONS_MAX];
+	size_t count;
+};
+
+static int read_option(const char *key, const char *value, struct seen_options *seen, struct static_service *to)
 {
-	char copy[BALANCING_LINE_SIZE], *rest = copy, *value;
-	const struct balancing_option *seen[BALANCING_OPTIONS_MAX];
-	size_t count = 0;
+	const struct balancing_option *of_any = find_option(key);
+	const struct server_option *of_servers = find_server_option(key);
+	const void *row = of_any ? (const void *)of_any : of_servers;
 	struct error error;
+	int err;
+
+	if (!row || !value)
+		return refuse_option(key);
+	for (size_t i = 0; i < seen->count; i++)
+		if (seen->rows[i] == row)
+			return REFUSE(".options: %s is given twice; remove one", key);
+	seen->rows[seen->count++] = row;
+	if (of_any)
+		err = balancing_parse(of_any, value, &to->balancing, &error);
+	else
+		err = server_option_parse(of_servers, value, &to->server_options, &error);
+	if (err)
+		return REFUSE(".options: %s: %s", key, error.message);
+	return 0;
+}
+
+static int read_options(const char *text, struct static_service *to)
+{
+	char copy[BALANCING_LINE_SIZE], *rest = copy;
+	struct seen_options seen = {0};
+	int err = 0;
 
 	if (strlen(text) >= sizeof(copy))
 		return REFUSE(".options: has %zu characters; the limit is %zu", strlen(text), sizeof(copy) - 1);
 	memcpy(copy, text, strlen(text) + 1);
-	while ((value = strsep(&rest, " \t\n"))) {
+	while (rest && !err) {
+		char *value = strsep(&rest, " \t\n");
 		const char *key = strsep(&value, "=");
-		const struct balancing_option *option = value ? find_option(key) : NULL;
 
-		if (!*key && !value)
-			continue;
-		if (!option)
-			return refuse_option(key);
-		for (size_t i = 0; i < count; i++)
-			if (seen[i] == option)
-				return REFUSE(".options: %s is given twice; remove one", key);
-		seen[count++] = option;
-		if (balancing_parse(option, value, to, &error))
-			return REFUSE(".options: %s: %s", key, error.message);
+		if (*key || value)
+			err = read_option(key, value, &seen, to);
 	}
-	return 0;
+	return err;
 }
 
 static int allocate_lists(const struct fairlead_service *s, struct static_service *to)
@@ -410,25 +442,47 @@ _Static_assert((int)FAIRLEAD_PROXY_PROTOCOL == LB_POOL_PROXY && (int)FAIRLEAD_NO
 		   (int)FAIRLEAD_UDP_ONE_REPLY == LB_POOL_ONE_REPLY && (int)FAIRLEAD_UDP_MANY_REPLIES == LB_POOL_MANY_REPLIES,
 	       "");
 
+static int read_values(const struct fairlead_service *s, struct static_service *to)
+{
+	int err = check_number(".ring_size", s->ring_size, 1, LB_RING_SIZE_MAX);
+
+	to->ring_size = s->ring_size;
+	to->server_options = (struct director_options){.tcp_timeout_s = s->tcp_timeout_s,
+						       .udp_timeout_s = s->udp_timeout_s,
+						       .flags = (uint32_t)s->flags,
+						       .gue_port = s->gue_port};
+	if (!err)
+		err = read_forward(s->forward, LB_FORWARD_FULLNAT, &to->forward);
+	if (!err)
+		err = read_options(s->options ?: "", to);
+	if (!err)
+		err = check_flags(s->flags, server_options_flags());
+	if (!err)
+		err = check_number(".tcp_timeout_s", s->tcp_timeout_s, 1, MESH_TIMEOUT_S_MAX);
+	if (!err)
+		err = check_number(".udp_timeout_s", s->udp_timeout_s, 1, MESH_TIMEOUT_S_MAX);
+	if (!err)
+		err = keep_check(s->check, &to->check_text);
+	return err;
+}
+
+static bool has_values_for_servers(const struct fairlead_service *s, const struct director_options *options)
+{
+	if (memcmp(options, &(struct director_options){0}, sizeof(*options)) != 0)
+		return true;
+	return s->forward || s->source_count || s->check;
+}
+
 static int read_service(const struct fairlead_service *s, const struct mesh *mesh, struct static_service *to)
 {
-	const bool for_servers =
-	    s->forward || s->gue_port || s->source_count || s->tcp_timeout_s || s->udp_timeout_s || s->flags || s->check;
-	int err;
+	int err = read_values(s, to);
+	const bool for_servers = has_values_for_servers(s, &to->server_options);
 
 	to->has_servers = for_servers || !mesh->node_count; /* until a backend shows its kind */
-	to->ring_size = s->ring_size;
-	to->gue_port = s->gue_port;
-	to->server_options = (struct director_options){s->tcp_timeout_s, s->udp_timeout_s, (uint32_t)s->flags};
-	err = check_number(".ring_size", s->ring_size, 1, LB_RING_SIZE_MAX)
-		  ?: read_forward(s->forward, LB_FORWARD_FULLNAT, &to->forward)
-		  ?: read_options(s->options ? s->options : "", &to->balancing)
-		  ?: check_flags(s->flags, 2 * FAIRLEAD_NO_HAIRPIN - 1)
-		  ?: check_number(".tcp_timeout_s", s->tcp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
-		  ?: check_number(".udp_timeout_s", s->udp_timeout_s, 1, MESH_TIMEOUT_S_MAX)
-		  ?: keep_check(s->check, &to->check_text)
-		  ?: allocate_lists(s, to)
-		  ?: read_lists(s, mesh, to);
+	if (!err)
+		err = allocate_lists(s, to);
+	if (!err)
+		err = read_lists(s, mesh, to);
 	if (err)
 		return err;
 	if (for_servers && !to->has_servers)

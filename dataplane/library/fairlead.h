@@ -260,7 +260,8 @@ struct fairlead_service {
 	const struct fairlead_backend *backends;
 	size_t backend_count;
 	/* Balancing options (balancing.md) by their keys in mesh.json, with blanks between options and commas within a
-	 * list: "scheduler=wlc addresses=192.0.2.1,2001:db8::1". NULL: none. */
+	 * list: "scheduler=wlc addresses=192.0.2.1,2001:db8::1". NULL: none. It also takes the servers' options that
+	 * are one word, as "on_down=reset". They then replace the fields below, and are read back in those. */
 	const char *options;
 	const struct fairlead_range *allow; /* the clients that may connect; none: all */
 	size_t allow_count;

@@ -94,7 +94,6 @@ struct static_service {
 	uint32_t allowed_count; /* 0: all */
 	bool has_servers;       /* its backends, if any, are servers; the rest is for them */
 	uint8_t forward;        /* enum lb_forward, of the servers that name none */
-	uint16_t gue_port;      /* 0: DIRECTOR_GUE_PORT */
 	struct ip_address *sources;
 	uint32_t source_count;
 	struct director_options server_options;
@@ -203,6 +202,11 @@ static inline const struct check_spec *mesh_server_check(const struct static_ser
 static inline bool mesh_is_resolved(const struct static_backend *server)
 {
 	return server->name && ip_address_is_set(server->address);
+}
+
+static inline uint16_t mesh_gue_port(const struct static_service *service)
+{
+	return (uint16_t)(service->server_options.gue_port ?: DIRECTOR_GUE_PORT);
 }
 
 /* Where a server listens for a published port. */

@@ -8,6 +8,7 @@
 #include "lbtables/director/director.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/packet/vtep6.h"
+#include "lbtables/rules/server_options.h"
 
 /* Below, a message begins with the position within the entry, and the caller puts the entry's own in front. */
 #define REFUSE(...) error_set(error, -EINVAL, __VA_ARGS__)
@@ -175,30 +176,41 @@ static int check_sources(const struct static_service *s, struct error *error)
 	return s->source_count ? check_used(s, "sources", LB_FORWARD_FULLNAT, error) : 0;
 }
 
-static int check_server_flags(const struct static_service *s, struct error *error)
+static bool publishes(const struct static_service *s, uint8_t protocol)
 {
-	const uint32_t flags = s->server_options.flags, replies = flags & (LB_POOL_ONE_REPLY | LB_POOL_MANY_REPLIES);
-	uint32_t tcp = 0;
-
 	for (uint32_t i = 0; i < s->port_count; i++)
-		tcp += s->ports[i].protocol == IPPROTO_TCP;
-	if ((flags & LB_POOL_PROXY) && !tcp)
-		return REFUSE(".proxy_protocol: applies only to TCP, and the service publishes no TCP port; remove it");
-	if (replies && tcp == s->port_count)
-		return REFUSE(".udp_one_reply: applies only to UDP, and the service publishes no UDP port; remove it");
-	if (replies == (LB_POOL_ONE_REPLY | LB_POOL_MANY_REPLIES))
+		if (s->ports[i].protocol == protocol)
+			return true;
+	return false;
+}
+
+static int check_effect(const struct static_service *s, const struct server_option *option, struct error *error)
+{
+	const char *protocol = option->protocol == IPPROTO_TCP ? "TCP" : "UDP";
+
+	if (option->protocol && !publishes(s, option->protocol))
+		return REFUSE(".%s: applies only to %s, and the service publishes no %s port; remove it", option->key, protocol,
+			      protocol);
+	if (option->needs_forward)
+		return check_used(s, option->key, option->forward, error);
+	return 0;
+}
+
+static int check_server_options(const struct static_service *s, struct error *error)
+{
+	const uint32_t flags = s->server_options.flags;
+	const bool needs_flows =
+	    s->balancing.affinity_s || s->balancing.scheduler == BALANCING_SH || s->balancing.scheduler > BALANCING_WRR;
+
+	SERVER_OPTIONS_FOR_EACH (option)
+		if (server_option_is_set(option, &s->server_options) && check_effect(s, option, error))
+			return -EINVAL;
+	if ((flags & LB_POOL_ONE_REPLY) && (flags & LB_POOL_MANY_REPLIES))
 		return REFUSE(".flags: has both FAIRLEAD_UDP_ONE_REPLY and FAIRLEAD_UDP_MANY_REPLIES; remove one");
-	if ((flags & LB_POOL_PER_DATAGRAM) && tcp == s->port_count)
-		return REFUSE(".udp_per_datagram: applies only to UDP, and the service publishes no UDP port; remove it");
-	if ((flags & LB_POOL_PER_DATAGRAM) &&
-	    (s->balancing.affinity_s || s->balancing.scheduler == BALANCING_SH || s->balancing.scheduler > BALANCING_WRR))
+	if ((flags & LB_POOL_PER_DATAGRAM) && needs_flows)
 		return REFUSE(
 		    ".udp_per_datagram: keeps no flow to count or to bind; use the scheduler mh, rr or wrr, and no \"affinity\"");
-	if ((flags & LB_POOL_NO_HAIRPIN) && check_used(s, "hairpin", LB_FORWARD_NAT, error))
-		return -EINVAL;
-	return replies || (flags & LB_POOL_RESTS_PORTS)
-		   ? check_used(s, replies ? "udp_one_reply" : "port_reuse", LB_FORWARD_FULLNAT, error)
-		   : 0;
+	return 0;
 }
 
 static int check_servers(const struct mesh *mesh, const struct static_service *s, struct error *error)
@@ -210,9 +222,9 @@ static int check_servers(const struct mesh *mesh, const struct static_service *s
 	if (!err)
 		err = check_families(s, balancing_families(&s->balancing, mesh->families), error);
 	if (!err)
-		err = check_sources(s, error) ?: check_server_flags(s, error);
-	if (!err && s->gue_port)
-		err = check_used(s, "gue_port", LB_FORWARD_GUE, error);
+		err = check_sources(s, error);
+	if (!err)
+		err = check_server_options(s, error);
 	if (err || !s->backend_count) /* without servers these options do no harm, and older files have them */
 		return err;
 	if (s->balancing.dsr)

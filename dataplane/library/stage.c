@@ -290,7 +290,7 @@ static bool has_same_settings(const struct static_service *a, const struct stati
 {
 	return a->port_count == b->port_count && a->source_count == b->source_count && a->allowed_count == b->allowed_count &&
 	       a->ring_size == b->ring_size && a->has_servers == b->has_servers && a->forward == b->forward &&
-	       a->gue_port == b->gue_port && is_same_text(a->check_text, b->check_text) &&
+	       is_same_text(a->check_text, b->check_text) &&
 	       !memcmp(&a->server_options, &b->server_options, sizeof(a->server_options)) &&
 	       !memcmp(&a->balancing, &b->balancing, sizeof(a->balancing)) &&
 	       !memcmp(a->ports, b->ports, a->port_count * sizeof(*a->ports)) &&

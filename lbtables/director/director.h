@@ -37,10 +37,11 @@ _Static_assert(sizeof(struct director_server) == 36, "no padding, because digest
 /* Why the server cannot take clients of these families (BALANCING_IPV*), and the cure. NULL: it can. */
 const char *director_refusal(const struct director_server *server, uint8_t families);
 
-/* What only a service of servers has. All zeros: the defaults. */
+/* What only a service of servers has (lbtables/rules/server_options.h). All zeros: the defaults. */
 struct director_options {
 	uint32_t tcp_timeout_s, udp_timeout_s; /* 0: those of struct director_config */
 	uint32_t flags;                        /* LB_POOL_PROXY and the like */
+	uint32_t gue_port;                     /* 0: DIRECTOR_GUE_PORT */
 };
 
 /* Of a server whose health check fails. */

@@ -1,0 +1,109 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "lbtables/rules/server_options.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define NAMED(name, of_label)     .key = (name), .label = BALANCING_LABEL_PREFIX of_label
+#define SWITCH(if_false, if_true) .kind = SERVER_OPTION_SWITCH, .words = {"false", "true"}, .flags = {if_false, if_true}
+#define NUMBER(field, most, what) \
+	.kind = SERVER_OPTION_NUMBER, .offset = offsetof(struct director_options, field), .max = (most), .noun = (what)
+#define ONLY_WITH(way) .needs_forward = true, .forward = (way)
+
+const struct server_option server_options[] = {
+    {NAMED("forward", "forward"), .kind = SERVER_OPTION_WORD},
+    {NAMED("sources", "sources"), .kind = SERVER_OPTION_LIST},
+    {NAMED("gue_port", "gue-port"), NUMBER(gue_port, UINT16_MAX, "a port"), .has_field = true, ONLY_WITH(LB_FORWARD_GUE)},
+    {NAMED("timeouts", "timeouts"), .kind = SERVER_OPTION_PAIRS},
+    {NAMED("port_reuse", "port-reuse"), SWITCH(LB_POOL_RESTS_PORTS, 0), ONLY_WITH(LB_FORWARD_FULLNAT)},
+    {NAMED("proxy_protocol", "proxy-protocol"), SWITCH(0, LB_POOL_PROXY), .protocol = IPPROTO_TCP},
+    {NAMED("udp_one_reply", "udp-one-reply"), SWITCH(LB_POOL_MANY_REPLIES, LB_POOL_ONE_REPLY), .protocol = IPPROTO_UDP,
+     ONLY_WITH(LB_FORWARD_FULLNAT)},
+    {NAMED("udp_per_datagram", "udp-per-datagram"), SWITCH(0, LB_POOL_PER_DATAGRAM), .protocol = IPPROTO_UDP},
+    {NAMED("on_down", "on-down"), .kind = SERVER_OPTION_CHOICE, .words = {"keep", "reset"}, .flags = {0, LB_POOL_RESETS}},
+    {NAMED("hairpin", "hairpin"), SWITCH(LB_POOL_NO_HAIRPIN, 0), ONLY_WITH(LB_FORWARD_NAT)},
+    {NAMED("check", "check"), .kind = SERVER_OPTION_JSON},
+    {0},
+};
+_Static_assert(sizeof(server_options) / sizeof(server_options[0]) <= SERVER_OPTIONS_MAX, "raise it");
+
+static uint32_t flags_of(const struct server_option *option)
+{
+	uint32_t flags = 0;
+
+	for (size_t i = 0; option->words[i]; i++)
+		flags |= option->flags[i];
+	return flags;
+}
+
+static uint32_t number_of(const struct server_option *option, const struct director_options *from)
+{
+	uint32_t number;
+
+	memcpy(&number, (const char *)from + option->offset, sizeof(number));
+	return number;
+}
+
+void server_option_set(const struct server_option *option, uint32_t value, struct director_options *to)
+{
+	if (option->kind == SERVER_OPTION_NUMBER)
+		memcpy((char *)to + option->offset, &value, sizeof(value));
+	else
+		to->flags = (to->flags & ~flags_of(option)) | option->flags[value];
+}
+
+bool server_option_is_set(const struct server_option *option, const struct director_options *from)
+{
+	if (option->kind == SERVER_OPTION_NUMBER)
+		return number_of(option, from);
+	return from->flags & flags_of(option);
+}
+
+static int parse_number(const struct server_option *option, const char *text, struct director_options *to, struct error *error)
+{
+	const bool has_only_digits = !text[strspn(text, "0123456789")];
+	const unsigned long long number = strtoull(text, NULL, 10);
+
+	if (!has_only_digits || !number || number > option->max)
+		return error_set(error, -EINVAL, "\"%.40s\" is not %s; use 1 to %u", text, option->noun, option->max);
+	server_option_set(option, (uint32_t)number, to);
+	return 0;
+}
+
+int server_option_parse(const struct server_option *option, const char *text, struct director_options *to, struct error *error)
+{
+	char known[128] = "";
+
+	if (option->kind == SERVER_OPTION_NUMBER)
+		return parse_number(option, text, to, error);
+	for (uint32_t i = 0; option->words[i]; i++) {
+		const size_t used = strlen(known);
+
+		if (!strcmp(text, option->words[i])) {
+			server_option_set(option, i, to);
+			return 0;
+		}
+		snprintf(known + used, sizeof(known) - used, "%s%s", i ? " or " : "", option->words[i]);
+	}
+	return error_set(error, -EINVAL, "\"%.40s\" is not known; use %s", text, known);
+}
+
+void server_option_append(const struct server_option *option, const struct director_options *from, char *line, size_t size)
+{
+	const size_t used = strlen(line);
+
+	if (option->kind != SERVER_OPTION_NUMBER || option->has_field)
+		return;
+	if (number_of(option, from))
+		snprintf(line + used, size - used, "%s%s=%u", used ? " " : "", option->key, number_of(option, from));
+}
+
+uint32_t server_options_flags(void)
+{
+	uint32_t flags = 0;
+
+	SERVER_OPTIONS_FOR_EACH (option)
+		flags |= flags_of(option);
+	return flags;
+}
