@@ -135,12 +135,17 @@ static int set_tasks(struct rehearsal *r, const struct dp_mesh *mesh)
 			struct lb_task task = {.addr_be = s->backends[i].address.s_addr, .ifindex = 1};
 
 			memcpy(task.mac, s->backends[i].mac, sizeof(task.mac));
-			if (s->backends[i].local && s->backends[i].state != DP_DOWN && !ARRAY_ADD(tasks, count, task))
+			if (!s->backends[i].local || s->backends[i].state == DP_DOWN)
+				continue;
+			if (!ARRAY_ADD(tasks, count, task))
 				err = -ENOMEM;
 		}
 	}
 	ids = calloc(count + 1, sizeof(*ids));
-	err = err || !ids ? -ENOMEM : tables_set_tasks(r->tables, tasks, count, ids);
+	if (!ids)
+		err = -ENOMEM;
+	if (!err)
+		err = tables_set_tasks(r->tables, tasks, count, ids);
 	free(tasks);
 	free(ids);
 	return err;
@@ -151,9 +156,11 @@ static int set_nodes(struct rehearsal *r, const struct dp_mesh *mesh)
 	struct tables_node *nodes = calloc(mesh->peer_count + 1, sizeof(*nodes));
 	int err;
 
-	for (uint32_t i = 0; nodes && i < mesh->peer_count; i++)
+	if (!nodes)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < mesh->peer_count; i++)
 		nodes[i].vtep_be = mesh->peers[i].s_addr;
-	err = nodes ? tables_set_nodes(r->tables, nodes, mesh->peer_count) : -ENOMEM;
+	err = tables_set_nodes(r->tables, nodes, mesh->peer_count);
 	free(nodes);
 	return err;
 }
@@ -169,13 +176,25 @@ static int write_mesh(struct rehearsal *r, const struct dp_mesh *mesh, struct er
 					       .task_of = task_of,
 					       .tasks = r->tables};
 	struct lb_config config;
+	int err;
 
 	mesh_parts_config(mesh, ANY_MTU, 1, &config);
 	error_set(error, 0,
 		  "the nodes' addresses and this node's namespaces do not fit into the tables; list fewer (docs/limits.md)");
-	return tables_set_config(r->tables, &config) ?: seen_begin(&r->seen, &config, mesh->service_count)
-		   ?: mesh_parts_set_ways_in(r->tables, mesh, error) ?: compiled_begin(&r->compiled, r->tables, mesh)
-		   ?: set_tasks(r, mesh) ?: set_nodes(r, mesh) ?: services_set(&writer, mesh, &(struct dp_applied){0}, error);
+	err = tables_set_config(r->tables, &config);
+	if (!err)
+		err = seen_begin(&r->seen, &config, mesh->service_count);
+	if (!err)
+		err = mesh_parts_set_ways_in(r->tables, mesh, error);
+	if (!err)
+		err = compiled_begin(&r->compiled, r->tables, mesh);
+	if (!err)
+		err = set_tasks(r, mesh);
+	if (!err)
+		err = set_nodes(r, mesh);
+	if (!err)
+		err = services_set(&writer, mesh, &(struct dp_applied){0}, error);
+	return err;
 }
 
 static int run_once(const struct lb_tables *live, const struct lb_tables *capacity, const struct dp_mesh *mesh, struct error *error)
@@ -199,7 +218,8 @@ static int run_once(const struct lb_tables *live, const struct lb_tables *capaci
 		copy_small_tables(&r);
 	err = tables_open(&r.copy, no_readers, NULL, &r.tables);
 	r.copy.reach = NULL;
-	err = err ?: write_mesh(&r, mesh, error);
+	if (!err)
+		err = write_mesh(&r, mesh, error);
 	tables_close(r.tables);
 	seen_free(&r.seen);
 	compiled_free(&r.compiled);
@@ -220,13 +240,18 @@ static int run(const struct lb_tables *live, const struct lb_tables *capacity, c
 int rehearsal_run(const struct lb_tables *live, const struct lb_tables *capacity, struct dp_mesh *mesh, struct error *error)
 {
 	struct announce_list list;
-	int err = announce_list_make(mesh, &list) ?: run(live, capacity, &list.mesh, error);
+	int err = announce_list_make(mesh, &list);
 
+	if (!err)
+		err = run(live, capacity, &list.mesh, error);
 	if (err && err != -ENOMEM && live) {
 		list.mesh.makes_room = true;
 		err = run(live, capacity, &list.mesh, error);
 		mesh->makes_room = !err;
 	}
 	announce_list_free(&list);
-	return err == -ENOMEM ? error_set(error, err, "out of memory") : (error->code = err);
+	if (err == -ENOMEM)
+		return error_set(error, err, "out of memory");
+	error->code = err;
+	return err;
 }

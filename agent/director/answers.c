@@ -8,6 +8,8 @@
 #include "control/base/message_copy.h"
 #include "control/mesh/table.h"
 #include "dataplane/addresses.h"
+#include "dataplane/kernel/load/sizes.h"
+#include "dataplane/library/capacity.h"
 #include "dataplane/library/failover.h"
 #include "dataplane/library/fit.h"
 #include "lbtables/array.h"
@@ -49,6 +51,17 @@ static int try_service(const struct director *d, const struct mesh *mesh, const 
 	return err;
 }
 
+/* The manager has gone by the file's limits, but this node's tables may be older than those. */
+static int check_own_capacity(const struct director *d, const struct mesh *mesh, struct error *error)
+{
+	const struct dp_options options = {.pin_dir = d->setup.pin_dir, .slots = mesh->slots_max, .backends = mesh->backends_max};
+	const struct lb_tables own = sizes_capacity(&options, true), assumed = sizes_capacity_of_new(&options);
+
+	if (own.director.cell_count >= assumed.director.cell_count && own.backend_count >= assumed.backend_count)
+		return 0;
+	return capacity_check(mesh, &own, error);
+}
+
 static void try_services(const struct director *d, struct mesh *mesh, uint32_t first, json_t *services)
 {
 	struct error error;
@@ -56,6 +69,8 @@ static void try_services(const struct director *d, struct mesh *mesh, uint32_t f
 
 	mesh->naming = MESH_UNNAMED;
 	err = failover_check(mesh, &error);
+	if (!err)
+		err = check_own_capacity(d, mesh, &error);
 	for (uint32_t i = first; i < mesh->service_count; i++) {
 		json_t *entry = entry_of(services, mesh->services[i].name);
 
@@ -248,6 +263,8 @@ static void answer(struct director *d, const Fl__Survey *question)
 		tell_of_peers(d, all);
 	if (question->servers_of)
 		list_servers(d, question->servers_of, services);
+	if (d->limits_warning.code)
+		json_object_set_new(all, "warning", json_string(d->limits_warning.message));
 	if (*failure)
 		json_object_set_new(all, "failure", json_string(failure));
 	if (!question->n_proposal)

@@ -31,9 +31,9 @@ struct director {
 	size_t pool_count;
 	const struct mesh *mesh; /* in force: the supervisor's, or an empty one */
 	struct host host;
-	struct overrides told;     /* the cluster's */
-	uint64_t watched;          /* a digest of what the outliers have */
-	struct error port_warning; /* as last logged */
+	struct overrides told;                     /* the cluster's */
+	uint64_t watched;                          /* a digest of what the outliers have */
+	struct error port_warning, limits_warning; /* as last logged */
 
 	/* Open from the first pool on. */
 	char *own_dir;

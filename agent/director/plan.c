@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Adds the servers to the plan that agent/mesh has made for the tasks. */
 #include "agent/director/internal.h"
+#include "dataplane/kernel/load/sizes.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/failover.h"
 #include "dataplane/mesh_parts.h"
@@ -76,7 +77,7 @@ static const struct dp_service *plan_pools(struct director *d, struct dp_plan *p
 		static_add_services(d->mesh, &d->host, plan);
 		add_own_addresses(d->mesh, plan);
 	}
-	mesh_parts_size_rings(pools, plan->dp.service_count, 0);
+	mesh_parts_size_rings(pools, plan->dp.service_count, d->state->max_slots);
 	take_out_ejected(d, plan);
 	slow_start_apply(&d->ramps, plan);
 	plan->services = all;
@@ -203,9 +204,25 @@ static void keep_own_ports(struct director *d, struct dp_plan *plan)
 	d->port_warning = warning;
 }
 
+static void warn_of_limits(struct director *d, const struct dp_plan *plan)
+{
+	const struct dp_options options = {.pin_dir = d->setup.pin_dir,
+					   .flows = d->state->max_flows,
+					   .slots = d->state->max_slots,
+					   .backends = d->state->max_backends};
+	struct error warning = {0}, line;
+
+	if (sizes_check_limits(&options, &plan->dp, &warning) && strcmp(warning.message, d->limits_warning.message) != 0) {
+		error_set(&line, 0, "warning: %s", warning.message);
+		d->setup.log(d->setup.context, line.message);
+	}
+	d->limits_warning = warning;
+}
+
 void director_plan(void *director, struct dp_plan *plan)
 {
 	add_pools(director, plan);
 	withhold_addresses(director, plan);
 	keep_own_ports(director, plan);
+	warn_of_limits(director, plan);
 }

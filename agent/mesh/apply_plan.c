@@ -43,9 +43,19 @@ static void plan_servers(struct mesh_apply *mesh)
 		has_servers |= mesh->plan.services[i].server_count != 0;
 	if (has_servers && !mesh->options.dataplane.servers)
 		mesh_thread_let_go(&mesh->thread);
+	/* The managers have seen the servers fit into empty tables, but not beside those that they replace. */
+	mesh->plan.dp.makes_room = has_servers && (mesh->error.code == -ENOSPC || mesh->error.code == -EMFILE);
 	mesh->options.dataplane.servers |= has_servers;
 	mesh->options.dataplane.copies_flows = mesh->plan.dp.sync_port;
 	mesh->names.stale |= mesh->options.dataplane.servers;
+}
+
+/* They count for the tables that the driver makes from now on. */
+static void take_limits(struct mesh_apply *mesh)
+{
+	mesh->options.dataplane.flows = mesh->state.max_flows;
+	mesh->options.dataplane.slots = mesh->state.max_slots;
+	mesh->options.dataplane.backends = mesh->state.max_backends;
 }
 
 /* The thread has a list of tasks of its own: this one's may move. What they point to stays
@@ -65,6 +75,7 @@ int mesh_apply_begin_plan(struct mesh_apply *mesh)
 	mesh->planned_count = mesh->tasks.count;
 	mesh_tasks_plan_ways(mesh->planned, mesh->planned_count, &mesh->state, mesh->self.node_id);
 	self.tasks = mesh->planned;
+	take_limits(mesh);
 	rc = mesh_plan_make(&mesh->state, &self, &mesh->plan);
 	if (!rc && mesh->director.context)
 		plan_servers(mesh);

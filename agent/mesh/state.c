@@ -408,6 +408,9 @@ static int take_settings(struct mesh_state *state, const Fl__MeshUpdate *update)
 	state->vni = update->vni;
 	state->vxlan_port = update->vxlan_port;
 	state->families = update->families & (BALANCING_IPV4 | BALANCING_IPV6);
+	state->max_flows = update->max_flows;
+	state->max_slots = update->max_slots;
+	state->max_backends = update->max_backends;
 	if (update->encryption) {
 		fl__mesh_encryption__init(&state->encryption);
 		state->encryption.has_ingress_vni = state->encryption.has_rotation = true;
@@ -499,6 +502,12 @@ Fl__MeshUpdate *mesh_state_message(const struct mesh_state *state)
 	update->vxlan_port = state->vxlan_port;
 	update->has_families = state->families != 0;
 	update->families = state->families;
+	update->has_max_flows = state->max_flows != 0;
+	update->max_flows = state->max_flows;
+	update->has_max_slots = state->max_slots != 0;
+	update->max_slots = state->max_slots;
+	update->has_max_backends = state->max_backends != 0;
+	update->max_backends = state->max_backends;
 	if (state->encryption.has_rotation)
 		update->encryption = (Fl__MeshEncryption *)(uintptr_t)&state->encryption;
 	update->nodes = (Fl__MeshNode **)list;

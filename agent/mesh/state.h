@@ -41,6 +41,7 @@ struct mesh_state {
 	uint8_t key[MESH_STATE_KEY_SIZE];
 	uint32_t vni, vxlan_port;
 	uint8_t families; /* as dp_mesh's */
+	uint32_t max_flows, max_slots, max_backends; /* as in dp_options */
 	Fl__MeshEncryption encryption; /* all 0: no leader has told it */
 	struct mesh_state_list nodes, services, overlay;
 	bool lent;

@@ -44,11 +44,36 @@ static json_t *index_of(const json_t *parent)
 	size_t i;
 
 	json_array_foreach (json_object_get(parent, "services") ?: json_object_get(parent, "backends"), i, item) {
-		snprintf(name, sizeof(name), json_text(item, "name") ? "%s" : "backend %s",
-			 json_text(item, "name") ?: mesh_field_backend(item).text);
+		if (json_text(item, "name"))
+			snprintf(name, sizeof(name), "%s", json_text(item, "name"));
+		else
+			snprintf(name, sizeof(name), "backend %s", mesh_field_backend(item).text);
 		json_object_set(index, name, item);
 	}
 	return index;
+}
+
+/* The first name from `at` on that the other index has too, or NULL. */
+static void *next_shared(json_t *index, void *at, const json_t *other)
+{
+	while (at && !json_object_get(other, json_object_iter_key(at)))
+		at = json_object_iter_next(index, at);
+	return at;
+}
+
+/* Of those that stay. */
+static bool has_same_order(json_t *were, json_t *are)
+{
+	void *was = next_shared(were, json_object_iter(were), are);
+	void *is = next_shared(are, json_object_iter(are), were);
+
+	while (was && is) {
+		if (strcmp(json_object_iter_key(was), json_object_iter_key(is)) != 0)
+			return false;
+		was = next_shared(were, json_object_iter_next(were, was), are);
+		is = next_shared(are, json_object_iter_next(are, is), were);
+	}
+	return true;
 }
 
 static void compare(json_t *lines, const char *place, json_t *before, json_t *after) /* NOLINT(misc-no-recursion): three levels */
@@ -59,6 +84,8 @@ static void compare(json_t *lines, const char *place, json_t *before, json_t *af
 
 	if (before)
 		compare_keys(lines, place, before, after);
+	if (json_object_get(after, "backends") && !has_same_order(were, are))
+		json_array_append_new(lines, json_sprintf("~ %sthe order of the backends", place));
 	json_object_foreach (were, name, item)
 		if (!json_object_get(are, name))
 			json_array_append_new(lines, json_sprintf("- %s%s", place, name));

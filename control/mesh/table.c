@@ -86,6 +86,14 @@ static void take_families(struct mesh_table *table, uint8_t families)
 	table->settings_changed = mesh_next_change(table);
 }
 
+static void take_limits(struct mesh_table *table, struct servers_limits limits)
+{
+	if (!memcmp(&limits, &table->limits, sizeof(limits)))
+		return;
+	table->limits = limits;
+	table->settings_changed = mesh_next_change(table);
+}
+
 /* The cluster's part: key, VNI, port, and which network it is. */
 static int take_settings(struct mesh_table *table)
 {
@@ -121,6 +129,7 @@ static int take_settings(struct mesh_table *table)
 	}
 	take_encryption(table, cluster, ingress);
 	take_families(table, cluster_families(cluster));
+	take_limits(table, servers_limits(cluster ? cluster->spec : NULL));
 	table->settings_dirty = false;
 	return 0;
 }
@@ -344,6 +353,7 @@ static int inherit(struct mesh_table *table, const Fl__MeshUpdate *from)
 		memcpy(table->key, from->key.data, MESH_KEY_SIZE);
 	table->vni = from->vni;
 	table->families = (uint8_t)from->families;
+	table->limits = (struct servers_limits){from->max_flows, from->max_slots, from->max_backends};
 	table->vxlan_port = from->vxlan_port;
 	table->encrypted_vni = from->encryption ? from->encryption->ingress_vni : 0;
 	table->rotation = from->encryption ? from->encryption->rotation : 0;

@@ -103,7 +103,7 @@ static void refuse_label(struct older_nodes *older, const Fl__Node *node, const 
 	older_nodes_add(older, node, setting, lack);
 }
 
-static int check_level(const struct store_view *view, uint32_t level, const char *label, struct error *error)
+int balancing_check_level(const struct store_view *view, uint32_t level, const char *label, struct error *error)
 {
 	struct older_nodes older = {.error = error};
 	struct store_iterator nodes;
@@ -123,7 +123,7 @@ int balancing_check_node_labels(const struct store_view *view, const Fl__NodeSpe
 	for (size_t i = 0; i < spec->n_labels; i++)
 		if (parse_node_label(spec->labels[i], &weight, error))
 			return -EINVAL;
-	return weight == 1 ? 0 : check_level(view, BALANCING_WEIGHT_LEVEL, BALANCING_WEIGHT_LABEL, error);
+	return weight == 1 ? 0 : balancing_check_level(view, BALANCING_WEIGHT_LEVEL, BALANCING_WEIGHT_LABEL, error);
 }
 
 int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error)
@@ -166,10 +166,12 @@ static const char *newest_server_label(const Fl__ServiceSpec *spec)
 int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error)
 {
 	if (scale_is_automatic(spec))
-		return check_level(view, SCALE_LEVEL, SCALE_LABEL, error);
+		return balancing_check_level(view, SCALE_LEVEL, SCALE_LABEL, error);
 	if (service_has_pool(spec))
-		return check_level(view, servers_label_level(newest_server_label(spec)), newest_server_label(spec), error);
-	return allows_ipv6(spec) ? check_level(view, BALANCING_IPV6_LEVEL, ACCESS_LABEL " with IPv6 addresses", error) : 0;
+		return balancing_check_level(view, servers_label_level(newest_server_label(spec)), newest_server_label(spec),
+					     error);
+	return allows_ipv6(spec) ? balancing_check_level(view, BALANCING_IPV6_LEVEL, ACCESS_LABEL " with IPv6 addresses", error)
+				 : 0;
 }
 
 int balancing_check_cluster_labels(const struct store_view *view, const Fl__ClusterSpec *spec, struct error *error)
@@ -183,7 +185,10 @@ int balancing_check_cluster_labels(const struct store_view *view, const Fl__Clus
 			if (balancing_parse_label(label->key, label->value ? label->value : "", &options, error))
 				return -EINVAL;
 		} else if (view && servers_is_cluster_label(label->key)) {
-			if (check_level(view, BALANCING_SERVERS_LEVEL, label->key, error))
+			const uint32_t level =
+			    strcmp(label->key, SERVERS_LIMITS_LABEL) ? BALANCING_SERVERS_LEVEL : SERVERS_LIMITS_LEVEL;
+
+			if (balancing_check_level(view, level, label->key, error))
 				return -EINVAL;
 		} else if (strncmp(label->key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) == 0) {
 			return error_set(error, -EINVAL, "label %.64s is not known on a swarm; use " BALANCING_FAMILIES_LABEL,
@@ -229,6 +234,13 @@ static int refuse_node(const char *label, const char *kind, const char *name, st
 			 label, kind, name);
 }
 
+static bool has_limits(const Fl__Cluster *cluster)
+{
+	const struct servers_limits limits = servers_limits(cluster ? cluster->spec : NULL);
+
+	return limits.flows || limits.slots || limits.backends;
+}
+
 int balancing_admit_node(const struct store_view *view, const Fl__NodeDescription *description, struct error *error)
 {
 	const uint32_t level = level_of(description);
@@ -240,6 +252,8 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 		return 0;
 	if (level < BALANCING_IPV6_LEVEL && cluster_families(store_cluster(view)))
 		return refuse_node(BALANCING_FAMILIES_LABEL, "the", "swarm", error);
+	if (level < SERVERS_LIMITS_LEVEL && has_limits(store_cluster(view)))
+		return refuse_node(SERVERS_LIMITS_LABEL, "the", "swarm", error);
 	store_iterate(view, STORE_SERVICE, &i);
 	while ((service = store_next(&i))) {
 		const struct balancing options = service_balancing(service->spec);

@@ -31,6 +31,8 @@ int balancing_check_nodes(const struct store_view *view, const struct balancing 
 int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error);
 /* Whether a node that joins or returns knows all options in use. description may be NULL. -EINVAL. */
 int balancing_admit_node(const struct store_view *view, const Fl__NodeDescription *description, struct error *error);
+/* -EINVAL: some node reports a lower feature level than the label needs. */
+int balancing_check_level(const struct store_view *view, uint32_t level, const char *label, struct error *error);
 /* -EINVAL: some node is too old for a network with IPv6. While one exists, balancing_admit_node refuses such nodes. */
 int balancing_check_ipv6_network(const struct store_view *view, struct error *error);
 #endif

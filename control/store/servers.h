@@ -12,6 +12,10 @@
 #define SERVERS_IMAGE         "scratch" /* of a service without tasks of its own */
 #define SERVERS_LABEL         BALANCING_LABEL_PREFIX "server."
 #define SERVERS_APPLIED_LABEL BALANCING_LABEL_PREFIX "applied" /* `fairlead apply` has made it, and may prune it */
+/* Labels have no order. This one lists the servers, unless their order is that of their addresses. */
+#define SERVERS_ORDER_LABEL  BALANCING_LABEL_PREFIX "order"
+#define SERVERS_LIMITS_LABEL BALANCING_LABEL_PREFIX "limits" /* of a cluster */
+enum { SERVERS_ORDER_LEVEL = 5, SERVERS_LIMITS_LEVEL = 5 };  /* as BALANCING_LEVEL */
 
 /* Whether only a service with servers, or only a cluster with such services, has a use for the label. */
 bool servers_is_label(const char *key);
@@ -27,6 +31,11 @@ json_t *servers_entry(const Fl__ServiceSpec *spec, struct error *error);
 json_t *servers_file(const Fl__ClusterSpec *spec);
 /* Its setting "sync". */
 bool servers_copy_flows(const Fl__ClusterSpec *spec);
+/* Its setting "limits". 0: the default. */
+struct servers_limits {
+	uint32_t flows, slots, backends;
+};
+struct servers_limits servers_limits(const Fl__ClusterSpec *spec);
 
 /* The way back, for what the parser has accepted. labels: an object, in which these replace the labels that a file can express. */
 void servers_write_labels(const json_t *entry, json_t *labels);

@@ -82,7 +82,12 @@ static int ask_driver(struct fairlead *lb, const struct mesh *mesh, struct error
 
 	if (err)
 		return err;
-	err = (lb->check_driver ? lb->check_driver(lb->dp, &m.dp, error) : 0) ?: rehearse(lb, &m.dp, error);
+	if (lb->check_driver)
+		err = lb->check_driver(lb->dp, &m.dp, error);
+	if (!err)
+		err = rehearse(lb, &m.dp, error);
+	if (!err && !lb->host.unknown && sizes_check_limits(&lb->dp_options, &m.dp, &unfit))
+		warn(lb, &unfit);
 	dp_plan_free(&m);
 	if ((!err || err == -EINVAL) && fit_check(&fit, &unfit))
 		err = error_set(error, unfit.code, "%s", unfit.message);

@@ -31,29 +31,35 @@ int change_plan(struct change *c, change_planner *planner)
 	c->lines = json_array();
 	c->warnings = json_array();
 	error_set(&c->error, -ENOMEM, "out of memory");
-	return c->error.code = c->transaction && c->touched && c->lines && c->warnings ? planner(c) : -ENOMEM;
+	if (c->transaction && c->touched && c->lines && c->warnings)
+		c->error.code = planner(c);
+	return c->error.code;
 }
 
 /* The keys with which static mode describes its nodes. */
 static int drop_node_keys(struct change *c)
 {
-	static const char *const keys[][2] = {{"key"},
-					      {"sync_key"},
-					      {"nodes"},
-					      {"node"},
-					      {"uplink", "start each node with fairleadd --uplink NAME"},
-					      {"vxlan_port", "a cluster gets it by swarm init --data-path-port"},
-					      {"vni", "a cluster chooses its own"},
-					      {"limits", "a cluster's tables have the default sizes"}};
+	static const struct {
+		const char *key;
+		const char *cure; /* NULL: the key is ignored */
+	} rows[] = {
+	    {"key", NULL},
+	    {"sync_key", NULL},
+	    {"nodes", NULL},
+	    {"node", NULL},
+	    {"uplink", "start each node with fairleadd --uplink NAME"},
+	    {"vxlan_port", "a cluster gets it by swarm init --data-path-port"},
+	    {"vni", "a cluster chooses its own"},
+	};
 
-	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-		if (json_object_del(c->file, keys[i][0]))
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		if (json_object_del(c->file, rows[i].key))
 			continue;
-		if (keys[i][1])
+		if (rows[i].cure)
 			return error_set(&c->error, -EINVAL, "%s: %s: applies only to static mode; remove it: %s", c->file_name,
-					 keys[i][0], keys[i][1]);
+					 rows[i].key, rows[i].cure);
 		json_array_append_new(c->warnings,
-				      json_sprintf("%s: %s: ignored, because the cluster has its own", c->file_name, keys[i][0]));
+				      json_sprintf("%s: %s: ignored, because the cluster has its own", c->file_name, rows[i].key));
 	}
 	return 0;
 }
@@ -65,10 +71,10 @@ static int complete_backends(struct change *c, size_t index, json_t *entry)
 	AUTO_JSON json_t *stored = NULL;
 
 	if (json_object_get(json_array_get(json_object_get(entry, "backends"), 0), "node"))
-		return change_refuse(
-		    c, index,
-		    ".backends[0].node: only static mode has network namespaces as backends; list servers, or create a service of containers",
-		    &c->error);
+		return change_refuse(c, index,
+				     ".backends[0].node: only static mode has network namespaces as backends; "
+				     "list servers, or create a service of containers",
+				     &c->error);
 	if (json_object_get(entry, "backends"))
 		return 0;
 	stored = old ? servers_entry(old->spec, NULL) : json_pack("{s[]}", "backends");
@@ -93,7 +99,9 @@ int change_apply(struct change *c)
 	json_array_foreach (json_object_get(c->file, "services"), i, value)
 		if (complete_backends(c, i, value))
 			return c->error.code;
-	return drop_node_keys(c) ?: change_write(c);
+	if (drop_node_keys(c))
+		return c->error.code;
+	return change_write(c);
 }
 
 /* Sets file to the stored service that the request names, or to all. */
@@ -102,7 +110,9 @@ static int load(struct change *c, struct overrides *overrides, struct mesh **mes
 	const Fl__Service *service = NULL;
 	AUTO_JSON json_t *names = NULL;
 
-	if (c->service && !(service = service_named(c->view, c->service) ?: store_get(c->view, STORE_SERVICE, c->service)))
+	if (c->service)
+		service = service_named(c->view, c->service) ?: store_get(c->view, STORE_SERVICE, c->service);
+	if (c->service && !service)
 		return error_set(&c->error, -ENOENT, "no service is called \"%s\"; see: fairlead service ls",
 				 json_shown(c->service).text);
 	if (service && !service_has_pool(service->spec))
@@ -119,11 +129,16 @@ static json_t *backends_of(const struct change *c, size_t service)
 	return json_object_get(json_array_get(json_object_get(c->file, "services"), service), "backends");
 }
 
-static void remove_backend(json_t *backends, const struct host_port *at)
+/* Returns the position that it had, or else the end. */
+static size_t remove_backend(json_t *backends, const struct host_port *at)
 {
-	for (size_t i = json_array_size(backends); i-- > 0;)
-		if (!strcmp(mesh_field_backend(json_array_get(backends, i)).text, host_port_text(at).text))
-			json_array_remove(backends, i);
+	for (size_t i = 0; i < json_array_size(backends); i++) {
+		if (strcmp(mesh_field_backend(json_array_get(backends, i)).text, host_port_text(at).text) != 0)
+			continue;
+		json_array_remove(backends, i);
+		return i;
+	}
+	return json_array_size(backends);
 }
 
 int change_put_server(struct change *c)
@@ -132,6 +147,7 @@ int change_put_server(struct change *c)
 	AUTO_MESH struct mesh *mesh = NULL;
 	AUTO_JSON json_t *server = NULL;
 	struct host_port at;
+	size_t position;
 
 	if (!host_port_parse(c->server, &at))
 		return error_set(&c->error, -EINVAL, "\"%s\" is not a server; write HOST or HOST:PORT, for IPv6 [ADDRESS]:PORT",
@@ -141,9 +157,13 @@ int change_put_server(struct change *c)
 				 "the body must be an object such as {\"weight\": 2}; the path has the address and the port");
 	if (load(c, &overrides, &mesh))
 		return c->error.code;
-	remove_backend(backends_of(c, 0), &at);
+	position = remove_backend(backends_of(c, 0), &at);
 	server = json_pack("{ss so*}", "address", at.host, "port", at.port ? json_integer(at.port) : NULL);
-	return json_object_update(server, c->body) || json_array_append(backends_of(c, 0), server) ? -ENOMEM : change_write(c);
+	if (json_object_update(server, c->body))
+		return -ENOMEM;
+	if (json_array_insert(backends_of(c, 0), position, server))
+		return -ENOMEM;
+	return change_write(c);
 }
 
 struct removal {
@@ -169,9 +189,10 @@ int change_remove_server(struct change *c)
 
 	if (load(c, &overrides, &mesh) || !mesh)
 		return c->error.code;
-	return overrides_select(mesh, c->service ? mesh->services->name : NULL, c->server, remove_selected,
-				&(struct removal){c, mesh}, &c->error)
-		   ?: change_write(c);
+	if (overrides_select(mesh, c->service ? mesh->services->name : NULL, c->server, remove_selected, &(struct removal){c, mesh},
+			     &c->error))
+		return c->error.code;
+	return change_write(c);
 }
 
 static int add_servers_of_name(const struct change *c, struct static_service *s, struct static_backend server)
@@ -215,8 +236,9 @@ static int run_command(struct change *c, const struct mesh *mesh, struct overrid
 	struct override_result last;
 
 	words[count++] = c->server;
-	words[count] = weight;
-	if (overrides_command(overrides, mesh, NULL, words, count + (weight != NULL), &last, &c->error))
+	if (weight)
+		words[count++] = weight;
+	if (overrides_command(overrides, mesh, NULL, words, count, &last, &c->error))
 		return c->error.code;
 	json_array_clear(c->lines);
 	return json_array_append_new(c->lines, json_string(c->error.message)) ? -ENOMEM : 0;
@@ -238,6 +260,20 @@ static int note_decided(struct change *c, const struct mesh *mesh, bool sets_sta
 	return 0;
 }
 
+static bool is_override(json_t *body)
+{
+	const char *state = json_text(body, "state") ?: "";
+	const char *key;
+	json_t *value;
+
+	json_object_foreach (body, key, value)
+		if (strcmp(key, "state") != 0 && strcmp(key, "weight") != 0)
+			return false;
+	if (json_object_get(body, "state"))
+		return !strcmp(state, "drain") || !strcmp(state, "active");
+	return json_object_get(body, "weight");
+}
+
 int change_override(struct change *c)
 {
 	const char *state = json_text(c->body, "state");
@@ -246,8 +282,7 @@ int change_override(struct change *c)
 	AUTO_MESH struct mesh *mesh = NULL;
 	int err = 0;
 
-	if ((!state && !weight) || json_object_size(c->body) != (size_t)(state != NULL) + (weight != NULL) ||
-	    (state && strcmp(state, "drain") != 0 && strcmp(state, "active") != 0))
+	if (!is_override(c->body))
 		return error_set(&c->error, -EINVAL,
 				 "the body must have a \"state\" of \"drain\" or \"active\", a \"weight\", or both");
 	if (load(c, &overrides, &mesh) || !mesh)

@@ -7,8 +7,8 @@
 #include "agent/static/field.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
-#include "dataplane/library/convert.h"
-#include "dataplane/mesh_parts.h"
+#include "dataplane/kernel/load/sizes.h"
+#include "dataplane/library/capacity.h"
 
 #define SERVICES "services["
 #define BACKENDS "backends["
@@ -25,18 +25,25 @@ json_t *file_export(const struct store_view *view, const json_t *names, struct o
 	AUTO_JSON json_t *file = servers_file(store_cluster(view)->spec);
 	AUTO_OVERRIDES struct overrides written = {0};
 	struct store_iterator services;
+	const Fl__Service *service;
 	size_t count = 0;
 
 	if (!all)
 		return NULL;
 	store_iterate(view, STORE_SERVICE, &services);
-	while ((all[count] = store_next(&services)))
-		count += service_has_pool(all[count]->spec) && (!names || json_object_get(names, all[count]->spec->name));
+	while ((service = store_next(&services))) {
+		const bool is_chosen = !names || json_object_get(names, service->spec->name);
+
+		if (is_chosen && service_has_pool(service->spec))
+			all[count++] = service;
+	}
 	qsort((void *)all, count, sizeof(Fl__Service *), compare_names);
-	for (size_t i = 0; i < count; i++)
-		if (json_array_append_new(json_object_get(file, "services"), servers_entry(all[i]->spec, NULL)) ||
-		    overrides_parse(all[i]->server_overrides, overrides ?: &written))
+	for (size_t i = 0; i < count; i++) {
+		if (json_array_append_new(json_object_get(file, "services"), servers_entry(all[i]->spec, NULL)))
 			return NULL;
+		if (overrides_parse(all[i]->server_overrides, overrides ?: &written))
+			return NULL;
+	}
 	overrides_export(&written, file);
 	return steal_ptr(&file);
 }
@@ -55,50 +62,62 @@ bool file_may_prune(const Fl__Service *service)
 static const json_t *take_item(const char **at, const char *prefix, const json_t *list, size_t first)
 {
 	char *end;
-	const size_t index = strncmp(*at, prefix, strlen(prefix)) ? SIZE_MAX : strtoul(*at + strlen(prefix), &end, 10);
+	size_t index;
 
-	if (index == SIZE_MAX || *end != ']' || index < first || !json_array_get(list, index))
+	if (strncmp(*at, prefix, strlen(prefix)) != 0)
+		return NULL;
+	index = strtoul(*at + strlen(prefix), &end, 10);
+	if (*end != ']' || index < first || !json_array_get(list, index))
 		return NULL;
 	*at = end + 1;
 	return json_array_get(list, index);
 }
 
+/* False: *at begins with no position. *service: the one that the message has named last. */
+static bool print_position(const char **at, const json_t *file, size_t first, const json_t **service, FILE *out)
+{
+	const json_t *item = take_item(at, SERVICES, json_object_get(file, "services"), first);
+
+	if (item) {
+		*service = item;
+		fprintf(out, "service %s", json_text(item, "name"));
+		return true;
+	}
+	item = take_item(at, BACKENDS, json_object_get(*service, "backends"), 0);
+	if (item)
+		fprintf(out, "server %s", mesh_field_backend(item).text);
+	return item;
+}
+
+/* It works on text, because the nodes' answers have their positions in that form. */
 void file_name_positions(const json_t *file, size_t first, struct error *error)
 {
 	const struct error was = *error;
 	AUTO_FILE FILE *out = fmemopen(error->message, sizeof(error->message) - 1, "w");
-	const json_t *service = NULL, *item;
+	const char *at = was.message + strspn(was.message, ": ");
+	const json_t *service = NULL;
 
-	for (const char *at = was.message + strspn(was.message, ": "); out && *at;) {
-		if ((item = take_item(&at, SERVICES, json_object_get(file, "services"), first)))
-			fprintf(out, "service %s", json_text(service = item, "name"));
-		else if ((item = take_item(&at, BACKENDS, json_object_get(service, "backends"), 0)))
-			fprintf(out, "server %s", mesh_field_backend(item).text);
-		else
-			fputc(*at++, out);
-		if (item && *at == '.' && fputs(": ", out) >= 0)
+	while (out && *at) {
+		if (!print_position(&at, file, first, &service, out)) {
+			fputc(*at, out);
 			at++;
+		} else if (*at == '.') {
+			fputs(": ", out);
+			at++;
+		}
 	}
 }
 
-/* A cluster's tables have their default sizes. */
-static int check_capacity(const struct mesh *mesh, const char *name, struct error *error)
+/* In new tables of the file's limits. A node whose tables are smaller says so itself. */
+static int check_capacity(const struct mesh *mesh, struct error *error)
 {
-	struct dp_plan plan;
-	uint64_t cells = 0;
-	uint32_t i = 0;
+	const struct dp_options limits = {.slots = mesh->slots_max, .backends = mesh->backends_max};
+	const struct lb_tables capacity = sizes_capacity_of_new(&limits);
+	struct error why;
 
-	if (static_mesh_make(mesh, &(struct host){.unknown = true}, &plan))
-		return error_set(error, -ENOMEM, "out of memory");
-	mesh_parts_size_rings(plan.services, mesh->service_count, 0);
-	for (i = mesh->service_count; i && cells < LB_CELLS_DEFAULT; i--)
-		cells += director_cells((const struct director_service[]){mesh_parts_pool(&plan.services[i - 1])});
-	dp_plan_free(&plan);
-	return cells < LB_CELLS_DEFAULT
-		   ? 0
-		   : error_set(error, -EINVAL,
-			       "%s: " SERVICES "%u]: the rings of all services need more than %d slots; lower \"ring_size\"", name,
-			       i, LB_CELLS_DEFAULT);
+	if (capacity_check(mesh, &capacity, &why))
+		return error_set(error, why.code, "%s", why.message);
+	return 0;
 }
 
 int file_check(const struct store_view *view, json_t *file, const char *name, bool prunes, struct mesh **mesh, struct error *error)
@@ -112,13 +131,16 @@ int file_check(const struct store_view *view, json_t *file, const char *name, bo
 	json_array_foreach (own, i, entry)
 		json_object_set(names, json_text(entry, "name"), entry);
 	store_iterate(view, STORE_SERVICE, &services);
-	while ((service = store_next(&services)))
-		if (service_has_pool(service->spec) && !json_object_get(names, service->spec->name) &&
-		    !(prunes && file_may_prune(service)))
-			json_array_append_new(all, servers_entry(service->spec, NULL));
+	while ((service = store_next(&services))) {
+		if (!service_has_pool(service->spec) || json_object_get(names, service->spec->name))
+			continue;
+		if (prunes && file_may_prune(service))
+			continue;
+		json_array_append_new(all, servers_entry(service->spec, NULL));
+	}
 	json_object_set(whole, "services", all);
-	if (!mesh_read_for_cluster(whole, name ?: "", mesh, error) && !check_capacity(*mesh, name ?: "", error))
-		return 0;
+	if (!mesh_read_for_cluster(whole, name ?: "", mesh, error))
+		return check_capacity(*mesh, error);
 	file_name_positions(whole, name ? json_array_size(own) : 0, error);
 	return error->code;
 }
@@ -128,9 +150,13 @@ int file_keep_overrides(const Fl__Service *service, const struct mesh *mesh, cha
 	AUTO_OVERRIDES struct overrides kept = {0};
 	const int err = overrides_parse(service->server_overrides, &kept);
 
-	if (kept.count)
-		overrides_apply(&kept, mesh);
-	return err || (kept.count && !(*overrides = overrides_text(&kept, NULL))) ? -ENOMEM : 0;
+	if (err || !kept.count)
+		return err;
+	overrides_apply(&kept, mesh);
+	if (!kept.count)
+		return 0;
+	*overrides = overrides_text(&kept, NULL);
+	return *overrides ? 0 : -ENOMEM;
 }
 
 int balancer_check_servers(const struct store_view *view, const Fl__ClusterSpec *cluster, const Fl__Service *service,
@@ -143,8 +169,9 @@ int balancer_check_servers(const struct store_view *view, const Fl__ClusterSpec 
 	if (service ? !service_has_pool(service->spec) : json_equal(stored, file))
 		return 0;
 	error_set(error, -ENOMEM, "out of memory");
-	if ((service && json_array_append_new(json_object_get(file, "services"), servers_entry(service->spec, error))) ||
-	    file_check(view, file, NULL, false, &mesh, error))
+	if (service && json_array_append_new(json_object_get(file, "services"), servers_entry(service->spec, error)))
+		return error->code;
+	if (file_check(view, file, NULL, false, &mesh, error))
 		return error->code;
 	return service && overrides ? file_keep_overrides(service, mesh, overrides) : 0;
 }

@@ -39,11 +39,11 @@ static int refuse(struct change *c, size_t index)
 
 static int added(struct change *c, int err)
 {
-	return err && err != -ENOMEM
-		   ? error_set(&c->error, -EINVAL,
-			       "the change is larger than one transaction of %d MiB; apply the services in several files",
-			       STORE_TRANSACTION_SIZE_MAX >> 20)
-		   : err;
+	if (!err || err == -ENOMEM)
+		return err;
+	return error_set(&c->error, -EINVAL,
+			 "the change is larger than one transaction of %d MiB; apply the services in several files",
+			 STORE_TRANSACTION_SIZE_MAX >> 20);
 }
 
 static json_t *labels_of(Fl__KeyValue *const *labels, size_t count)
@@ -67,6 +67,21 @@ static json_t *ports_of(const struct static_service *s)
 	return ports;
 }
 
+/* A manager that does not know the label would refuse each further change of the service. */
+static void spare_older_nodes(struct change *c, const char *service, json_t *labels)
+{
+	struct error why = {0};
+
+	if (!json_object_get(labels, SERVERS_ORDER_LABEL))
+		return;
+	if (!balancing_check_level(c->view, SERVERS_ORDER_LEVEL, SERVERS_ORDER_LABEL, &why))
+		return;
+	json_object_del(labels, SERVERS_ORDER_LABEL);
+	json_array_append_new(c->warnings, json_sprintf("service %s: its servers get the order of their addresses, because a node "
+							"runs an older release; apply the file again after the upgrade",
+							service));
+}
+
 /* The spec of a new service, but with those labels of the old one that no file expresses. */
 static int make_spec(struct change *c, json_t *entry, const struct static_service *s, const Fl__Service *old,
 		     Fl__ServiceSpec **spec)
@@ -81,6 +96,7 @@ static int make_spec(struct change *c, json_t *entry, const struct static_servic
 		return error_set(&c->error, -EINVAL, "a cluster's service has at most %d ports; divide them among several",
 				 PORTS_MAX);
 	servers_write_labels(entry, labels);
+	spare_older_nodes(c, s->name, labels);
 	json = json_pack("{ss sO s{so} s{s{si}} s{s{ss} s{sO*}}}", "Name", s->name, "Labels", labels, "EndpointSpec", "Ports",
 			 ports_of(s), "Mode", "Replicated", "Replicas", 0, "TaskTemplate", "ContainerSpec", "Image", SERVERS_IMAGE,
 			 "Placement", "Constraints", json_object_get(entry, "constraints"));
@@ -144,6 +160,7 @@ static int write_service(struct change *c, size_t index, json_t *entry, const st
 	Fl__Service service = FL__SERVICE__INIT;
 	AUTO_MESSAGE Fl__ServiceSpec *spec = NULL;
 	char id[ID_SIZE];
+	int err;
 
 	if (make_spec(c, entry, &mesh->services[index], old, &spec) || !spec)
 		return refuse(c, index);
@@ -153,7 +170,10 @@ static int write_service(struct change *c, size_t index, json_t *entry, const st
 	service.spec = spec;
 	*claims = true;
 	json_object_set_new(c->touched, spec->name, json_integer((json_int_t)index));
-	return id_generate(id_random_system, NULL, id) ?: added(c, transaction_create(c->transaction, &service.base));
+	err = id_generate(id_random_system, NULL, id);
+	if (err)
+		return err;
+	return added(c, transaction_create(c->transaction, &service.base));
 }
 
 static int prune(struct change *c, const struct mesh *mesh)
@@ -191,8 +211,9 @@ static int write_settings(struct change *c, bool claims, bool *changed)
 	spec.labels = wanted->labels;
 	spec.n_labels = wanted->n_labels;
 	cluster.spec = &spec;
-	return balancing_check_cluster_labels(c->view, &spec, &c->error)
-		   ?: added(c, transaction_update(c->transaction, &cluster.base));
+	if (balancing_check_cluster_labels(c->view, &spec, &c->error))
+		return -EINVAL;
+	return added(c, transaction_update(c->transaction, &cluster.base));
 }
 
 /* The nodes get the user's own entry, so that their positions are those of the file. */
@@ -201,20 +222,25 @@ static int propose(struct change *c, const struct store_view *after, json_t *ent
 	const Fl__Service *service = service_named(after, json_text(entry, "name"));
 	Fl__MeshPool *pool;
 
-	if (service_spec_check(service->spec, &c->error) || service_spec_check_in_cluster(after, service->spec, &c->error) ||
-	    allocator_check_ports(after, service->id, service->spec, &c->error))
+	if (service_spec_check(service->spec, &c->error))
+		return -EINVAL;
+	if (service_spec_check_in_cluster(after, service->spec, &c->error))
+		return -EINVAL;
+	if (allocator_check_ports(after, service->id, service->spec, &c->error))
 		return -EINVAL;
 	if (!lookup_ingress(after))
 		return error_set(
 		    &c->error, -EINVAL,
 		    "the cluster has no ingress network; create one with: network create --ingress -d overlay ingress");
-	if (!array_resize((void *)&c->proposal, c->proposal_count + 1, sizeof(Fl__MeshPool *)) ||
-	    !(pool = mesh_pool_make(after, service, entry, NULL)))
+	if (!array_resize((void *)&c->proposal, c->proposal_count + 1, sizeof(Fl__MeshPool *)))
+		return -ENOMEM;
+	pool = mesh_pool_make(after, service, entry, NULL);
+	if (!pool)
 		return -ENOMEM;
 	c->proposal[c->proposal_count++] = pool;
-	return c->file_name && pool->is_constrained && !pool->n_directors
-		   ? error_set(&c->error, -EINVAL, "no node satisfies its \"constraints\"; see: fairlead node ls")
-		   : 0;
+	if (c->file_name && pool->is_constrained && !pool->n_directors)
+		return error_set(&c->error, -EINVAL, "no node satisfies its \"constraints\"; see: fairlead node ls");
+	return 0;
 }
 
 static int review(struct change *c, const struct store_view *after, bool has_new_settings)
@@ -247,7 +273,8 @@ static int try_out(struct change *c, bool has_new_settings)
 					result.outcomes[i] == STORE_NAME_CONFLICT
 					    ? "two services' names differ only in their case; rename one"
 					    : store_outcome_text(result.outcomes[i]));
-	err = err ?: review(c, store_now(store), has_new_settings);
+	if (!err)
+		err = review(c, store_now(store), has_new_settings);
 	store_result_clear(&result);
 	store_free(store);
 	return err;
@@ -262,6 +289,13 @@ int change_write(struct change *c)
 	size_t i;
 
 	json_array_foreach (json_object_get(c->file, "services"), i, entry)
-		err = err ?: write_service(c, i, entry, mesh, &claims);
-	return err ?: prune(c, mesh) ?: write_settings(c, claims, &has_new_settings) ?: try_out(c, has_new_settings);
+		if (!err)
+			err = write_service(c, i, entry, mesh, &claims);
+	if (!err)
+		err = prune(c, mesh);
+	if (!err)
+		err = write_settings(c, claims, &has_new_settings);
+	if (!err)
+		err = try_out(c, has_new_settings);
+	return err;
 }

@@ -274,7 +274,7 @@ static int make_room(const struct services_writer *w, const struct dp_mesh *mesh
 	memset(all->ports, 0, sizeof(all->ports));
 	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		const struct director_service servers = mesh_parts_pool(s);
-		const uint32_t pool = director && !s->backend_count ? director_shed(director, &servers) : 0;
+		const uint32_t pool = director && (s->server_count || !s->backend_count) ? director_shed(director, &servers) : 0;
 
 		pools[pool / 64] |= 1ULL << (pool % 64);
 		for (struct port_cursor at = {0}; next_port(s, &at);)

@@ -192,6 +192,62 @@ struct lb_tables sizes_capacity(const struct dp_options *o, bool grows)
 				  .director.cell_count = capacity_of(o, XDP_MAP_CELLS, grows) * per_entry};
 }
 
+static uint32_t new_entries(const struct dp_options *o, enum xdp_map map)
+{
+	return named_entries(NULL, o, map) ?: map_rows[map].entries;
+}
+
+struct lb_tables sizes_capacity_of_new(const struct dp_options *o)
+{
+	const uint32_t per_entry = sizeof(struct fl_slots) / sizeof(uint16_t);
+
+	return (struct lb_tables){.ring_count = new_entries(o, XDP_MAP_RINGS),
+				  .slot_count = new_entries(o, XDP_MAP_SLOTS) * per_entry,
+				  .backend_count = new_entries(o, XDP_MAP_BACKENDS),
+				  .index_buckets = new_entries(o, XDP_MAP_INDEX),
+				  .director.cell_count = new_entries(o, XDP_MAP_CELLS) * per_entry};
+}
+
+static bool has_other_size(const struct dp_options *o, enum xdp_map map)
+{
+	const uint32_t pinned = pins_entries(o->pin_dir ?: DP_PIN_DIR, map);
+
+	return pinned && pinned != new_entries(o, map);
+}
+
+int sizes_check_limits(const struct dp_options *o, const struct dp_mesh *mesh, struct error *warning)
+{
+	const struct {
+		const char *key;
+		uint64_t limit;
+		enum xdp_map map;
+		bool is_for_servers;
+	} rows[] = {
+	    {"flows", o->flows, XDP_MAP_TAGS, true},
+	    {"flows", o->flows, XDP_MAP_FLOWS, false},
+	    {"slots", o->slots, XDP_MAP_CELLS, true},
+	    {"slots", o->slots, XDP_MAP_SLOTS, false},
+	    {"backends", o->backends, XDP_MAP_BACKENDS, false},
+	};
+	bool has_servers = false, has_others = false;
+
+	for (uint32_t i = 0; i < mesh->service_count; i++) {
+		has_servers |= mesh->services[i].servers != NULL;
+		has_others |= mesh->services[i].backend_count != 0;
+	}
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		const bool is_used = rows[i].is_for_servers ? has_servers : has_others;
+
+		if (!is_used || !rows[i].limit || !has_other_size(o, rows[i].map))
+			continue;
+		return error_set(warning, -ESTALE,
+				 "limits.%s: the table keeps its present size until the node's next boot; "
+				 "or, on one node at a time, stop the daemon, run `fairlead detach`, and start it",
+				 rows[i].key);
+	}
+	return 0;
+}
+
 int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *o, uint32_t features)
 {
 	struct fl_sizes sizes = {0};

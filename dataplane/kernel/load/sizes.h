@@ -20,6 +20,10 @@ int sizes_write(const char *pin_dir, const struct fl_sizes *sizes);
 int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *options, uint32_t features);
 /* The counts of the writer's tables once they have grown as far as they can, whether or not they exist. */
 struct lb_tables sizes_capacity(const struct dp_options *options, bool grows);
+/* The same for tables that are made anew. It does not look at the machine. */
+struct lb_tables sizes_capacity_of_new(const struct dp_options *options);
+/* A pinned table keeps its size. -ESTALE and a warning: one that the mesh uses has another than the options give it. */
+int sizes_check_limits(const struct dp_options *options, const struct dp_mesh *mesh, struct error *warning);
 /* Of the group's first map. */
 uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group);
 #endif
