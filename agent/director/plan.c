@@ -107,9 +107,31 @@ static void add_ways_in(const struct director *d, const struct pool *pool, const
 			continue;
 		for (uint32_t i = 0; i < o->address_count; i++)
 			dp_plan_add_via(plan, (struct in_addr){o->addresses_be[i]}, vtep);
+		dp_plan_add_vias6(plan, o->addresses6, o->address6_count, vtep);
+	}
+}
+
+static bool directs_any(const struct director *d, const char *node_id)
+{
+	for (size_t i = 0; i < d->pool_count; i++)
+		if (pool_is_directed_by(d->pools[i].told, node_id))
+			return true;
+	return false;
+}
+
+/* Each director answers at the virtual IPs for all services, those of tasks too. */
+static void add_ways_in_by_vips(const struct director *d, struct dp_plan *plan)
+{
+	if (!d->mesh->vip_count && !d->mesh->vips6.count)
+		return;
+	for (size_t n = 0; n < d->state->nodes.count; n++) {
+		const Fl__MeshNode *node = mesh_state_node_at(d->state, n);
+		const struct in_addr vtep = {node->vtep};
+
+		if (vtep.s_addr == d->vtep.s_addr || !directs_any(d, node->id))
+			continue;
 		for (uint32_t i = 0; i < d->mesh->vip_count; i++)
 			dp_plan_add_via(plan, d->mesh->vips[i], vtep);
-		dp_plan_add_vias6(plan, o->addresses6, o->address6_count, vtep);
 		dp_plan_add_vias6(plan, d->mesh->vips6.at, d->mesh->vips6.count, vtep);
 	}
 }
@@ -222,6 +244,7 @@ static void warn_of_limits(struct director *d, const struct dp_plan *plan)
 void director_plan(void *director, struct dp_plan *plan)
 {
 	add_pools(director, plan);
+	add_ways_in_by_vips(director, plan);
 	withhold_addresses(director, plan);
 	keep_own_ports(director, plan);
 	warn_of_limits(director, plan);
