@@ -468,6 +468,26 @@ static void warn_of_failover(const struct fit *fit, uint32_t first, uint32_t end
 	}
 }
 
+static bool has_idle_ring_size(const struct static_service *s)
+{
+	const struct director_service pool = {.server_count = s->backend_count, .balancing = s->balancing};
+
+	if (!s->has_servers || !s->backend_count || !s->ring_size)
+		return false;
+	return !director_ring_size(&pool);
+}
+
+/* Earlier releases took such files, so the rules cannot refuse them. */
+static void warn_of_idle_keys(struct place *at)
+{
+	if (!has_idle_ring_size(at->service))
+		return;
+	if (running_service(at) && has_idle_ring_size(running_service(at)))
+		return;
+	refuse(at, "", "\"ring_size\" has no effect, because its scheduler uses no ring; remove it, or use mh, sh or twos");
+	tolerate(at);
+}
+
 static int check_services(const struct fit *fit, uint32_t first, uint32_t end, struct error *error)
 {
 	const bool on_machine = !fit->host->unknown, has_servers = on_machine && mesh_has_servers(fit->mesh);
@@ -490,6 +510,8 @@ static int check_services(const struct fit *fit, uint32_t first, uint32_t end, s
 	neighbours_close(routes);
 	if (!err && has_servers)
 		warn_of_failover(fit, first, end, error);
+	for (uint32_t i = first; i < end && !err; i++)
+		warn_of_idle_keys(&(struct place){.fit = fit, .service = &fit->mesh->services[i], .error = error});
 	return err;
 }
 

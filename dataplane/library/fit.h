@@ -14,7 +14,7 @@ struct fit {
 	const struct mesh *running; /* may be NULL */
 	const struct host *host;
 	bool await_network;
-	void (*warn)(void *context, struct error *warning); /* at most once for each service */
+	void (*warn)(void *context, struct error *warning); /* at most once for each service and kind of fault */
 	void *context;
 };
 
