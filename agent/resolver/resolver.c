@@ -172,7 +172,7 @@ static void rest(struct resolver *r)
 	name_settings_clear(&r->settings);
 }
 
-struct resolver *resolver_open(const char *run_dir, const char *state_dir, void (*log)(void *context, const char *line),
+struct resolver *resolver_create(const char *run_dir, const char *state_dir, void (*log)(void *context, const char *line),
 			       void *context)
 {
 	AUTO_FREE struct resolver *r = malloc(sizeof(*r));

@@ -81,7 +81,7 @@ static int open_parts(struct supervisor *s, struct error *error)
 	s->mesh = calloc(1, sizeof(*s->mesh));
 	if (!s->mesh)
 		return error_set(error, -ENOMEM, "out of memory");
-	s->resolver = resolver_open(o->run_dir, o->state_dir, log_line, s);
+	s->resolver = resolver_create(o->run_dir, o->state_dir, log_line, s);
 	if (!s->resolver)
 		return error_set(error, -ENOMEM, "cannot look up names: %s", strerror(errno));
 	err = watch(s, resolver_fd(s->resolver), error);

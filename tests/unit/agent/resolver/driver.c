@@ -109,7 +109,7 @@ int main(int argc, char **argv)
 	size_t room = 0;
 
 	assert(argc == 3);
-	resolver = resolver_open(argv[1], argv[2], log_line, NULL);
+	resolver = resolver_create(argv[1], argv[2], log_line, NULL);
 	assert(resolver);
 	while (getline(&line, &room, stdin) > 0) {
 		bool has_news = *line == '{', has_worked = false;
