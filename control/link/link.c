@@ -543,8 +543,3 @@ void link_set_context(struct link *link, const struct link_events *events, void 
 	link->events = *events;
 	link->context = context;
 }
-
-void *link_context(const struct link *link)
-{
-	return link->context;
-}

@@ -102,7 +102,6 @@ void link_close(struct link *link);
 const struct link_peer *link_peer(const struct link *link);
 /* The owner's, for what it keeps of a link that came in. */
 void link_set_context(struct link *link, const struct link_events *events, void *context);
-void *link_context(const struct link *link);
 
 /* -- a listener ------------------------------------------------------------------------------- */
 

@@ -52,7 +52,6 @@ enum raft_mutation {
 #ifdef RAFT_MUTATIONS
 extern int raft_mutation;
 const char *raft_mutation_name(int mutation);
-const char *raft_mutation_text(int mutation);
 #define RAFT_MUTATION(name) (raft_mutation == RAFT_MUTATION_##name)
 #else
 #define RAFT_MUTATION(name) 0

@@ -310,11 +310,6 @@ bool peer_is_up(const struct peer *peer)
 	return peer->state == PEER_UP;
 }
 
-uint64_t peer_id(const struct peer *peer)
-{
-	return peer->id;
-}
-
 const char *peer_address(const struct peer *peer)
 {
 	return peer->address;

@@ -43,7 +43,6 @@ void peer_flush(struct peer *peer);
 /* It was heard of: no point in pausing any longer. */
 void peer_wake(struct peer *peer);
 bool peer_is_up(const struct peer *peer);
-uint64_t peer_id(const struct peer *peer);
 const char *peer_address(const struct peer *peer);
 /* Frees it. */
 void peer_close(struct peer *peer);
