@@ -7,10 +7,10 @@
 enum { COPY_VERSION = 1, COPIES_ORIGINS = 64, COPIES_ENDED_MAX = 1 << 18 };
 
 enum copy_role {
-	/* The sender has seen the packets of these three. They differ in which close of the same second they undo. */
-	COPY_NEW,      /* any: the client has connected again from its port */
-	COPY_OWN,      /* in the whole table; one that the receiver knows only from a third node */
-	COPY_UPDATE,   /* none */
+	/* The sender has seen the packets of these three. They differ in which close of the same second they undo (import.c). */
+	COPY_NEW,      /* a first copy, or the client has connected again from its port; it undoes any close */
+	COPY_OWN,      /* a part of the whole table; it undoes a close that the receiver knows only from a third node */
+	COPY_UPDATE,   /* a later state or time of a flow that the peers know; it undoes no close that another node has seen */
 	COPY_RELAYED,  /* it has the flow from a third node */
 	COPY_RETURNED, /* it has the flow from the receiver */
 	COPY_GONE,     /* the flow has left its table; it has no server, and of its translation only the source port */

@@ -18,7 +18,11 @@ static enum urgency urgency_of_new(uint64_t word, int32_t idle, bool was_met, bo
 		return lasts || !(word & LB_CONN_ONE_WAY) ? AT_ONCE : ONE_WAY;
 	if (lb_conn_lingers(word) && lasts)
 		return AT_ONCE;
-	return idle <= LB_TICKS_COPY && (lb_conn_lingers(word) || (was_met && !is_closed(word))) ? UNFINISHED : NOT_DUE;
+	if (idle > LB_TICKS_COPY)
+		return NOT_DUE;
+	if (lb_conn_lingers(word))
+		return UNFINISHED;
+	return was_met && !is_closed(word) ? UNFINISHED : NOT_DUE;
 }
 
 /* Such a flow ends with its reply, so only one that awaits it at a handover is worth a copy. */
@@ -83,7 +87,9 @@ static bool send_own(struct copies *c, uint32_t index)
 	if (!read_copied(c, index, &e))
 		return false;
 	note = notes_find(c, &e);
-	return notes_send(c, &e, note && !(note->state & ~note_for(&e.conn).state) ? COPY_UPDATE : COPY_NEW);
+	if (!note || (note->state & ~note_for(&e.conn).state)) /* only a new connection takes a state back */
+		return notes_send(c, &e, COPY_NEW);
+	return notes_send(c, &e, COPY_UPDATE);
 }
 
 /* A bit for each way that has a note or a client's entry. Branches on each way would cost more than the reading. */
@@ -109,7 +115,8 @@ static uint32_t least_ticks(const struct lb_director_tables *t)
 	uint32_t least = t->director->tcp_ticks < LB_TICKS_LONG ? t->director->tcp_ticks : LB_TICKS_LONG;
 
 	for (const struct lb_pool *p = t->pools; p < t->pools + (t->pool_count ?: LB_POOLS_MAX); p++)
-		least = p->tcp_ticks && p->tcp_ticks < least ? p->tcp_ticks : least;
+		if (p->tcp_ticks && p->tcp_ticks < least)
+			least = p->tcp_ticks;
 	return least;
 }
 
@@ -118,6 +125,7 @@ void copies_scan(struct copies *c, enum copies_occasion occasion)
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	const uint64_t ms = (c->now_ns - c->scanned_ns) / 1000000;
+	const uint64_t budget_ms = occasion == COPIES_LAST || ms >= 1000 ? 1000 : ms + 1;
 	const uint32_t start = (uint32_t)(c->now_ns * 0x9e3779b97f4a7c15ULL >> 32);
 	uint64_t budgets[URGENCIES];
 
@@ -125,7 +133,7 @@ void copies_scan(struct copies *c, enum copies_occasion occasion)
 	c->took_over = LB_ONCE(env.tables->director->took_over) ?: c->took_over;
 	c->least_ticks = least_ticks(env.tables);
 	for (int i = 0; i < URGENCIES; i++)
-		budgets[i] = copies_a_second[i] * (occasion == COPIES_LAST || ms >= 1000 ? 1000 : ms + 1) / 1000;
+		budgets[i] = copies_a_second[i] * budget_ms / 1000;
 	for (uint32_t i = 0; i < env.tables->groups; i++) {
 		const uint32_t group = (start + i) & (env.tables->groups - 1);
 
@@ -133,10 +141,19 @@ void copies_scan(struct copies *c, enum copies_occasion occasion)
 			const uint32_t index = group * LB_CONN_WAYS + (uint32_t)__builtin_ctz(ways);
 			uint64_t *budget = &budgets[urgency_of(c, &env, index, occasion)];
 
-			if (*budget)
-				*budget -= send_own(c, index);
+			if (!*budget)
+				continue;
+			if (send_own(c, index))
+				(*budget)--;
 		}
 	}
+}
+
+static enum copy_role role_in_table(uint32_t origin, uint32_t receiver)
+{
+	if (!origin)
+		return COPY_OWN;
+	return origin == receiver ? COPY_RETURNED : COPY_RELAYED;
 }
 
 bool copies_export(struct copies *c, uint32_t index, uint32_t origin, struct copy *copy)
@@ -159,6 +176,7 @@ bool copies_export(struct copies *c, uint32_t index, uint32_t origin, struct cop
 		return false;
 	}
 	from = notes_origin(c, &e);
-	c->notes->at[index].is_relayed |= from != origin;
-	return copy_encode(c, &e, !from ? COPY_OWN : from == origin ? COPY_RETURNED : COPY_RELAYED, copy);
+	if (from != origin)
+		c->notes->at[index].is_relayed = true;
+	return copy_encode(c, &e, role_in_table(from, origin), copy);
 }

@@ -42,7 +42,9 @@ static bool remove_flow(struct copies *c, const struct entry *e)
 		return false;
 	if (notes_find(c, e))
 		notes_retire(c, e->index, true);
-	return !has_mate || lb_conn_remove(&env, mate.index, mate.conn.word);
+	if (!has_mate)
+		return true;
+	return lb_conn_remove(&env, mate.index, mate.conn.word);
 }
 
 static bool set_entry(struct lb_env *env, struct entry *e, uint64_t tick, uint32_t state)
@@ -61,8 +63,11 @@ static bool set_entry(struct lb_env *env, struct entry *e, uint64_t tick, uint32
 static bool set_flow(struct lb_env *env, struct entry *e, uint64_t tick, uint32_t state)
 {
 	struct entry mate;
+	const bool has_mate = find_mate(env, e, &mate);
 
-	return (!find_mate(env, e, &mate) || set_entry(env, &mate, tick, state)) && set_entry(env, e, tick, state);
+	if (has_mate && !set_entry(env, &mate, tick, state))
+		return false;
+	return set_entry(env, e, tick, state);
 }
 
 static int32_t lead_over(const struct import *i, const struct entry *held)
@@ -96,55 +101,133 @@ static uint32_t progress_of(const struct entry *e)
 	return (uint32_t)e->conn.word & COPY_OPENED;
 }
 
-/* Does the copy replace another flow with the same client or source port? Two nodes that bind a client at once must agree. */
+/* An order of servers that is the same on all nodes. */
+static bool has_lower_server(const struct copy *copy, const struct lb_server *other)
+{
+	const struct in6_addr address = director_server_address(other);
+	const int order = memcmp(&copy->server, &address, sizeof(address));
+
+	if (order)
+		return order < 0;
+	return copy->server_port_be < other->port_be;
+}
+
+/*
+ * Does the copy replace another flow with the same client or source port? The first row that fits decides. A copy is older or
+ * later than the held flow if their last packets lie at least LATER ticks apart.
+ *
+ *   role               age     state                                               winner
+ *   any                any     the held one must move                              the copy
+ *   any                any     the copy must move                                  the held one
+ *   any                older   any                                                 the held one
+ *   any                any     the held one is closed, or as this sender left it   the copy
+ *   any                any     only the copy is half-open                          the held one
+ *   any                later   any                                                 the copy
+ *   any                same    the copy is closed                                  the held one
+ *   any                same    one has got further                                 that one
+ *   any                same    bindings                                            the lower server, so that both nodes agree
+ *   NEW, OWN, UPDATE   same    the held one is a third node's                      the copy
+ *   any                same    any                                                 the held one
+ */
 static bool wins(const struct import *i, const struct entry *held)
 {
-	const struct in6_addr server = director_server_address(server_of(i, held));
 	const int32_t lead = lead_over(i, held);
 
-	if (must_move(i, held) || must_move(i, &i->in))
-		return must_move(i, held);
+	if (must_move(i, held))
+		return true;
+	if (must_move(i, &i->in))
+		return false;
 	if (lead <= -LATER)
 		return false;
 	if (is_senders(i, held) || is_closed(held->conn.word))
 		return true;
-	if ((lb_conn_is_half_open(i->in.conn.word) && !lb_conn_is_half_open(held->conn.word)) ||
-	    (is_closed(i->in.conn.word) && lead < LATER))
+	if (lb_conn_is_half_open(i->in.conn.word) && !lb_conn_is_half_open(held->conn.word))
 		return false;
-	if (lead < LATER && progress_of(&i->in) != progress_of(held))
+	if (lead >= LATER)
+		return true;
+	if (is_closed(i->in.conn.word))
+		return false;
+	if (progress_of(&i->in) != progress_of(held))
 		return progress_of(&i->in) > progress_of(held);
-	if (lead < LATER && (held->conn.word & LB_CONN_BINDING))
-		return (memcmp(&i->copy->server, &server, sizeof(server))
-			    ?: i->copy->server_port_be - server_of(i, held)->port_be) < 0;
-	return lead >= LATER || (i->copy->role <= COPY_UPDATE && notes_origin(i->copies, held));
+	if (held->conn.word & LB_CONN_BINDING)
+		return has_lower_server(i->copy, server_of(i, held));
+	return i->copy->role <= COPY_UPDATE && notes_origin(i->copies, held);
 }
 
-/* The same flow. Requests and replies may pass different nodes, so states of the same moment add up. */
+/* Is the copy that of a connection which has followed the held, closed one? */
+static bool reopens(const struct import *i, const struct entry *held)
+{
+	if (!is_closed(held->conn.word) || (i->copy->flags & LB_CONN_CLOSING))
+		return false;
+	if (notes_origin(i->copies, held))
+		return i->copy->role != COPY_UPDATE;
+	return i->copy->role == COPY_NEW;
+}
+
+/* Gives the held flow this state, and the later of the two times. */
+static bool take_state(struct import *i, struct entry *held, uint32_t state, bool stays_own)
+{
+	const struct entry *later = lead_over(i, held) > 0 ? &i->in : held;
+
+	if (!(state & LB_CONN_ESTABLISHED))
+		copy_add_handshake(&i->env, i->copy, &i->in);
+	if (!set_flow(&i->env, held, later->conn.word >> 32, state))
+		return false;
+	i->in.index = held->index;
+	if (stays_own) /* the next scan sends the states that the sender lacks */
+		notes_share(i->copies, &i->in, 0);
+	else
+		notes_share(i->copies, held, i->origin);
+	return true;
+}
+
+/* Requests and replies may pass different nodes, so states of the same moment add up. */
+static bool add_states(struct import *i, struct entry *held)
+{
+	const uint32_t old = state_of(held->conn.word), copied = state_of(i->in.conn.word);
+	const bool is_own = !notes_origin(i->copies, held);
+	const bool adds_state = copied & ~old;
+	const bool changes_origin = !is_own && copied == old;
+
+	if (!adds_state && !changes_origin)
+		return true;
+	return take_state(i, held, old | copied, is_own);
+}
+
+/*
+ * Merges a copy of the held flow itself. False: a packet has changed the entry meanwhile. Rows and ages are as for wins().
+ *
+ *   role           age     the held flow is                its state becomes
+ *   RETURNED       any     any                             no other
+ *   any            older   any                             no other
+ *   any            any     as this sender left it          the copy's
+ *   NEW            any     closed, the copy not closing    the copy's
+ *   OWN, RELAYED   any     the same, and a third node's    the copy's
+ *   any            later   closed                          the copy's
+ *   any            later   not closed                      the copy's, but it stays answered and established
+ *   RELAYED        same    any                             no other
+ *   any            same    any                             the sum of both; a flow of this node stays its own
+ */
 static bool update(struct import *i, struct entry *held)
 {
 	struct copy_note *note = notes_find(i->copies, held);
-	const uint32_t old = state_of(held->conn.word), from = notes_origin(i->copies, held);
 	const int32_t lead = lead_over(i, held);
-	const bool reopens = is_closed(held->conn.word) && !(i->copy->flags & LB_CONN_CLOSING) &&
-			     (from ? i->copy->role != COPY_UPDATE : i->copy->role == COPY_NEW);
-	const bool is_replaced = lead >= LATER || reopens || is_senders(i, held), stays_own = !from && !is_replaced;
 	uint32_t state = state_of(i->in.conn.word);
 
 	if (note && note->origin == i->origin)
 		note->is_doubted = false;
-	if (lead <= -LATER || i->copy->role == COPY_RETURNED || (i->copy->role == COPY_RELAYED && !is_replaced))
+	if (i->copy->role == COPY_RETURNED || lead <= -LATER)
 		return true;
-	if (!is_senders(i, held))
-		state |= !is_replaced ? old : is_closed(held->conn.word) ? 0 : old & COPY_OPENED;
-	if (!is_replaced && state == old && (stays_own || state != state_of(i->in.conn.word)))
+	if (is_senders(i, held) || reopens(i, held))
+		return take_state(i, held, state, false);
+	if (lead >= LATER) {
+		if (!is_closed(held->conn.word))
+			state |= state_of(held->conn.word) & COPY_OPENED;
+		return take_state(i, held, state, false);
+	}
+	if (i->copy->role == COPY_RELAYED)
 		return true;
-	if (!(state & LB_CONN_ESTABLISHED))
-		copy_add_handshake(&i->env, i->copy, &i->in);
-	if (!set_flow(&i->env, held, (lead > 0 ? i->in.conn.word : held->conn.word) >> 32, state))
-		return false;
-	i->in.index = held->index; /* the next scan sends the states that the sender lacks */
-	notes_share(i->copies, stays_own ? &i->in : held, stays_own ? 0 : i->origin);
-	return true;
+	return add_states(i, held);
 }
 
 /* An entry evicts others by its own time, so it has the present one at first. */
@@ -155,9 +238,9 @@ static enum copy_result add(struct import *i)
 
 	e.conn.word = i->copies->now_ns >> LB_TICK_SHIFT << 32 | (uint32_t)e.conn.word;
 	reply = entry_opposite(&e);
-	if (has_reply && !entry_insert(&i->env, &reply))
-		return COPY_FULL;
 	if (has_reply) {
+		if (!entry_insert(&i->env, &reply))
+			return COPY_FULL;
 		lb_server_filter_add(i->env.tables->director, lb_server_filter_bit(&reply.conn));
 		copy_add_handshake(&i->env, i->copy, &e);
 	}
@@ -171,6 +254,16 @@ static enum copy_result add(struct import *i)
 	return COPY_TAKEN;
 }
 
+/* A translated flow counts only with its entry for replies. */
+static bool is_same_flow(struct import *i, const struct entry *held)
+{
+	struct entry mate;
+
+	if (!has_same_target(held, &i->in))
+		return false;
+	return !is_translated(i->in.conn.word) || find_mate(&i->env, held, &mate);
+}
+
 /* False: try again. */
 static bool merge(struct import *i, enum copy_result *result)
 {
@@ -178,12 +271,16 @@ static bool merge(struct import *i, enum copy_result *result)
 	struct entry held, lease, lessee;
 	const bool is_held = entry_find(&i->env, i->in, &held);
 
-	if (is_held && has_same_target(&held, &i->in) && (!is_translated(word) || find_mate(&i->env, &held, &lease)))
+	if (is_held && is_same_flow(i, &held))
 		return update(i, &held);
-	if (i->copy->role == COPY_RETURNED || (is_held && !wins(i, &held)))
+	if (i->copy->role == COPY_RETURNED)
 		return true;
-	if (is_held && !remove_flow(i->copies, &held))
-		return false;
+	if (is_held) {
+		if (!wins(i, &held))
+			return true;
+		if (!remove_flow(i->copies, &held))
+			return false;
+	}
 	if (is_closed(word) && !lb_conn_lingers(word))
 		return true;
 	if (is_translated(word) && entry_find(&i->env, entry_opposite(&i->in), &lease)) {
@@ -205,13 +302,18 @@ static void take_gone(struct import *i, uint32_t age_ms)
 	struct copy_note *note;
 	struct entry held;
 
-	if (!copy_decode_key(i->copies, i->copy, age_ms, &i->in) || !entry_find(&i->env, i->in, &held) ||
-	    (uint16_t)held.conn.to_ports != (uint16_t)i->copy->to_ports)
+	if (!copy_decode_key(i->copies, i->copy, age_ms, &i->in))
+		return;
+	if (!entry_find(&i->env, i->in, &held))
+		return;
+	if ((uint16_t)held.conn.to_ports != (uint16_t)i->copy->to_ports)
 		return;
 	note = notes_find(i->copies, &held);
-	if (note && (has_closed || is_senders(i, &held)) && lead_over(i, &held) > -LATER)
+	if (!note)
+		return;
+	if ((has_closed || is_senders(i, &held)) && lead_over(i, &held) > -LATER)
 		remove_flow(i->copies, &held);
-	else if (note && !notes_origin(i->copies, &held) && !is_closed(held.conn.word))
+	else if (!notes_origin(i->copies, &held) && !is_closed(held.conn.word))
 		note->state = 0;
 }
 
@@ -237,8 +339,11 @@ enum copy_result copies_import(struct copies *c, const struct copy *copy, uint32
 	else
 		result = copy_decode(c, copy, age_ms, &i.in);
 	note_replies(&i);
-	for (int tries = 0; lb_conn_server(i.in.conn.word) && tries < LB_CONN_TRIES && !merge(&i, &result);)
-		tries++;
+	if (!lb_conn_server(i.in.conn.word)) /* nothing is left to merge */
+		return result;
+	for (int tries = 0; tries < LB_CONN_TRIES; tries++)
+		if (merge(&i, &result))
+			break;
 	return result;
 }
 

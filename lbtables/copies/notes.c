@@ -7,16 +7,23 @@
 
 struct copy_note *notes_find(const struct copies *c, const struct entry *e)
 {
-	struct copy_note *note = c->notes ? &c->notes->at[e->index] : NULL;
+	struct copy_note *note;
 
-	return note && note->is_shared && note->check == note_for(&e->conn).check ? note : NULL;
+	if (!c->notes)
+		return NULL;
+	note = &c->notes->at[e->index];
+	if (!note->is_shared || note->check != note_for(&e->conn).check)
+		return NULL;
+	return note;
 }
 
 uint32_t notes_origin(const struct copies *c, const struct entry *e)
 {
 	const struct copy_note *note = notes_find(c, e), now = note_for(&e->conn);
 
-	return note && note->tick == now.tick && note->state == now.state ? note->origin : 0;
+	if (!note || note->tick != now.tick || note->state != now.state)
+		return 0;
+	return note->origin;
 }
 
 static void save_key(struct copies *c, const struct entry *e, uint16_t flags)
@@ -61,7 +68,9 @@ static void send_gone(struct copies *c, struct copy_note note, struct copy_ended
 	struct entry e = entry_of(ended);
 	struct copy copy = copy_of_key(c, &e);
 
-	if ((note.origin && !note.is_relayed) || (e.conn.word & (LB_CONN_LIVE | LB_CONN_BINDING)) != LB_CONN_LIVE)
+	if (note.origin && !note.is_relayed)
+		return;
+	if ((e.conn.word & (LB_CONN_LIVE | LB_CONN_BINDING)) != LB_CONN_LIVE)
 		return;
 	if (entry_find(&env, e, &e)) {
 		if (!notes_find(c, &e))
@@ -74,6 +83,14 @@ static void send_gone(struct copies *c, struct copy_note note, struct copy_ended
 }
 
 /* An open connection that leaves before its time has closed since the last scan, and another has taken its port. */
+static bool has_closed_unseen(const struct copies *c, const struct copy_ended *ended)
+{
+	const bool was_open = (ended->key.flags & (LB_CONN_ESTABLISHED | LB_CONN_CLOSING)) == LB_CONN_ESTABLISHED;
+	const uint32_t idle = (uint32_t)((c->now_ns >> LB_TICK_SHIFT) + 1 - ended->tick);
+
+	return was_open && idle < c->least_ticks;
+}
+
 void notes_retire(struct copies *c, uint32_t index, bool by_import)
 {
 	struct copy_note note = c->notes->at[index];
@@ -85,8 +102,7 @@ void notes_retire(struct copies *c, uint32_t index, bool by_import)
 	ended = recall(c, note, c->keys[index], &c->clients6[index]);
 	if (by_import) {
 		ended.key.flags &= (uint16_t)~COPY_STATES;
-	} else if ((ended.key.flags & (LB_CONN_ESTABLISHED | LB_CONN_CLOSING)) == LB_CONN_ESTABLISHED &&
-		   (uint32_t)((c->now_ns >> LB_TICK_SHIFT) + 1 - ended.tick) < c->least_ticks) {
+	} else if (has_closed_unseen(c, &ended)) {
 		ended.key.flags |= LB_CONN_RESET;
 		ended.tick = c->now_ns >> LB_TICK_SHIFT;
 		note.origin = 0;
@@ -121,16 +137,44 @@ bool notes_send(struct copies *c, const struct entry *e, enum copy_role role)
 	return true;
 }
 
-int copies_set_notes(struct copies *c, struct copy_notes *notes)
+/* An earlier daemon leaves its notes, but not their keys. */
+static void restore_keys(struct copies *c)
+{
+	for (uint32_t i = 0; i < c->entries; i++) {
+		struct entry e;
+
+		if (!c->notes->at[i].is_shared)
+			continue;
+		if (entry_read(&c->tables->director, i, &e) && notes_find(c, &e))
+			save_key(c, &e, KEY_IMPORTED); /* it may have been */
+	}
+}
+
+/* A shared flow has another index after the table has grown, or has ended. */
+static void move_note(struct copies *c, struct copy_note note, struct copy_key key, const struct lb_addr6 *client6)
 {
 	struct lb_env env = {.tables = &c->tables->director};
-	const uint32_t entries = env.tables->groups * LB_CONN_WAYS, old_entries = c->entries;
+	const struct copy_ended recalled = recall(c, note, key, client6);
+	struct entry e;
+	const bool is_found = key.flags && entry_find(&env, entry_of(recalled), &e);
+
+	if (!is_found || note_for(&e.conn).check != note.check) {
+		send_gone(c, note, recalled);
+		return;
+	}
+	c->notes->at[e.index] = note;
+	save_key(c, &e, key.flags & KEY_IMPORTED);
+}
+
+int copies_set_notes(struct copies *c, struct copy_notes *notes)
+{
+	const uint32_t entries = c->tables->director.groups * LB_CONN_WAYS, old_entries = c->entries;
 	struct copy_key *keys = calloc(entries, sizeof(*keys) + sizeof(*c->clients6)), *old_keys = c->keys;
 	const struct lb_addr6 *old_clients6 = c->clients6;
 	const struct copy_notes *old = c->notes;
-	struct entry e;
 
-	c->ended = c->ended ?: calloc(COPIES_ENDED_MAX, sizeof(*c->ended));
+	if (!c->ended)
+		c->ended = calloc(COPIES_ENDED_MAX, sizeof(*c->ended));
 	if (!keys || !c->ended) {
 		free(keys);
 		return -ENOMEM;
@@ -139,21 +183,13 @@ int copies_set_notes(struct copies *c, struct copy_notes *notes)
 	c->keys = keys;
 	c->clients6 = (struct lb_addr6 *)(keys + entries);
 	c->entries = entries;
-	if (old)
+	if (old) {
 		*notes = *old;
-	for (uint32_t i = 0; !old && i < entries; i++)
-		if (notes->at[i].is_shared && entry_read(env.tables, i, &e) && notes_find(c, &e))
-			save_key(c, &e, KEY_IMPORTED); /* it may have been */
-	for (uint32_t i = 0; old && i < old_entries; i++) {
-		const struct copy_ended key = recall(c, old->at[i], old_keys[i], &old_clients6[i]);
-
-		if (old->at[i].is_shared && old_keys[i].flags && entry_find(&env, entry_of(key), &e) &&
-		    note_for(&e.conn).check == old->at[i].check) {
-			notes->at[e.index] = old->at[i];
-			save_key(c, &e, old_keys[i].flags & KEY_IMPORTED);
-		} else if (old->at[i].is_shared) {
-			send_gone(c, old->at[i], key);
-		}
+		for (uint32_t i = 0; i < old_entries; i++)
+			if (old->at[i].is_shared)
+				move_note(c, old->at[i], old_keys[i], &old_clients6[i]);
+	} else {
+		restore_keys(c);
 	}
 	free(old_keys);
 	return 0;
@@ -175,9 +211,10 @@ uint32_t copies_origin(struct copies *c, uint64_t id)
 		if (notes->origins[origin] == id)
 			return origin;
 	origin = (uint32_t)(notes->next_origin++ % (COPIES_ORIGINS - 1)) + 1;
-	for (uint32_t i = 0; notes->origins[origin] && i < c->entries; i++)
-		if (notes->at[i].origin == origin)
-			notes->at[i].origin = 0;
+	if (notes->origins[origin])
+		for (uint32_t i = 0; i < c->entries; i++)
+			if (notes->at[i].origin == origin)
+				notes->at[i].origin = 0;
 	notes->origins[origin] = id;
 	return origin;
 }

@@ -38,7 +38,9 @@ void copy_add_handshake(struct lb_env *env, const struct copy *copy, const struc
 {
 	struct entry record = handshake_of(e), old;
 
-	if (!copy->handshake_flags || (entry_find(env, record, &old) && !lb_conn_remove(env, old.index, old.conn.word)))
+	if (!copy->handshake_flags)
+		return;
+	if (entry_find(env, record, &old) && !lb_conn_remove(env, old.index, old.conn.word))
 		return;
 	record.conn.word |= copy->handshake_flags & LB_CONN_ANSWERED;
 	memcpy(record.conn.numbers, copy->handshake, sizeof(record.conn.numbers));
@@ -65,13 +67,15 @@ struct copy copy_of_key(const struct copies *c, const struct entry *e)
 static bool is_private(const struct lb_conn *conn, const struct lb_server *server, bool is_shared)
 {
 	const uint32_t client_be = (uint32_t)conn->addrs, frontend_be = (uint32_t)(conn->addrs >> 32);
+	const bool is_one_way = conn->word & LB_CONN_ONE_WAY;
+	const bool has_one_way_server = server->forward >= LB_FORWARD_DR;
 
 	if (conn->word & LB_CONN_BINDING) /* it may outlive its server */
 		return server->pool != conn->addrs >> 32 || server->addr_be != conn->to_addrs;
 	/* The node's own connections go to stand-ins, leave from its address, or are translated even for a dr server. */
 	if (server->forward == LB_FORWARD_FULLNAT && client_be == server->source_be && client_be == (uint32_t)conn->to_addrs)
 		return !is_shared;
-	return (uint16_t)frontend_be == LB_STAND_IN_BE || !(conn->word & LB_CONN_ONE_WAY) != (server->forward < LB_FORWARD_DR);
+	return (uint16_t)frontend_be == LB_STAND_IN_BE || is_one_way != has_one_way_server;
 }
 
 /* A flow to the node's own server that is not `local` has another source than its client. */
@@ -109,28 +113,52 @@ bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role r
 	if (copy->is_local && IN6_ARE_ADDR_EQUAL(&copy->ends.frontend, &copy->server)) /* that address goes to no other node */
 		return false;
 	/* The flows of a removed service or address only wait for their timeouts. */
-	return (LB_ONCE(pool->members) || LB_ONCE(pool->digest)) &&
-	       ((word & LB_CONN_BINDING) || !IN6_IS_ADDR_UNSPECIFIED(&copy->ends.frontend)) && copy_is_valid(copy);
+	if (!LB_ONCE(pool->members) && !LB_ONCE(pool->digest))
+		return false;
+	if (!(word & LB_CONN_BINDING) && IN6_IS_ADDR_UNSPECIFIED(&copy->ends.frontend))
+		return false;
+	return copy_is_valid(copy);
+}
+
+static bool has_valid_server(const struct copy *copy)
+{
+	if (!copy->service || copy->forward == LB_FORWARD_LOCAL || copy->forward > LB_FORWARD_GUE)
+		return false;
+	if (is_ipv6(&copy->server))
+		return address6_pack(&copy->server).half[0];
+	return copy->server.s6_addr32[3];
+}
+
+static bool has_valid_families(const struct copy *copy)
+{
+	if (is_ipv6(&copy->ends.client) != is_ipv6(&copy->ends.frontend))
+		return false;
+	if (copy->forward > LB_FORWARD_DR) /* a tunnel carries either */
+		return true;
+	if (copy->forward == LB_FORWARD_DR)
+		return is_ipv6(&copy->server) == is_ipv6(&copy->ends.client);
+	return is_ipv6(&copy->server) == is_ipv6(&copy->ends.source);
 }
 
 bool copy_is_valid(const struct copy *copy)
 {
-	const bool client6 = is_ipv6(&copy->ends.client), server6 = is_ipv6(&copy->server);
+	const bool client6 = is_ipv6(&copy->ends.client);
+	const bool is_binding = copy->flags & LB_CONN_BINDING;
+	const uint32_t prefix_max = client6 ? 128 : 32;
 
-	if (copy->version != COPY_VERSION || copy->role > COPY_GONE || (copy->flags & ~(uint32_t)COPY_FLAGS) ||
-	    (client6 && !address6_pack(&copy->ends.client).half[0] && !(copy->flags & LB_CONN_BINDING)))
+	if (copy->version != COPY_VERSION || copy->role > COPY_GONE || (copy->flags & ~(uint32_t)COPY_FLAGS))
+		return false;
+	if (client6 && !is_binding && !address6_pack(&copy->ends.client).half[0])
 		return false;
 	if (copy->role == COPY_GONE)
-		return !(copy->flags & LB_CONN_BINDING);
-	if (!copy->service || copy->forward == LB_FORWARD_LOCAL || copy->forward > LB_FORWARD_GUE ||
-	    !(server6 ? address6_pack(&copy->server).half[0] : copy->server.s6_addr32[3]))
+		return !is_binding;
+	if (!has_valid_server(copy))
 		return false;
-	if (copy->flags & LB_CONN_BINDING)
-		return copy->flags == LB_CONN_BINDING && copy->ports && copy->ports <= (client6 ? 128U : 32U);
-	if (client6 != is_ipv6(&copy->ends.frontend) ||
-	    ((copy->flags & LB_CONN_UDP) && (copy->flags & COPY_STATES) > LB_CONN_ANSWERED))
+	if (is_binding)
+		return copy->flags == LB_CONN_BINDING && copy->ports && copy->ports <= prefix_max;
+	if ((copy->flags & LB_CONN_UDP) && (copy->flags & COPY_STATES) > LB_CONN_ANSWERED)
 		return false;
-	return copy->forward > LB_FORWARD_DR || server6 == (copy->forward == LB_FORWARD_DR ? client6 : is_ipv6(&copy->ends.source));
+	return has_valid_families(copy);
 }
 
 /* A server that runs on a node is `local` only there. */
@@ -171,7 +199,8 @@ static uint32_t search_server(const struct lb_director_tables *t, const struct c
 			continue;
 		if (t->servers[id].state != LB_SERVER_REMOVED)
 			return id;
-		removed = removed ?: id;
+		if (!removed)
+			removed = id;
 	}
 	return removed;
 }
@@ -185,9 +214,11 @@ static enum copy_result find_server(struct copies *c, const struct copy *copy, b
 	uint16_t *first = &c->server_ids[hash % (4 * LB_SERVERS_MAX - CACHE_PROBES)], *slot = first;
 	uint32_t pool;
 
-	for (; t->servers[*slot].state != LB_SERVER_FREE && slot < first + CACHE_PROBES; slot++)
-		if (is_server_of(t, *id = *slot, copy))
+	for (; t->servers[*slot].state != LB_SERVER_FREE && slot < first + CACHE_PROBES; slot++) {
+		*id = *slot;
+		if (is_server_of(t, *id, copy))
 			return COPY_TAKEN;
+	}
 	pool = director_find(t, copy->service);
 	if (!pool)
 		return COPY_UNKNOWN;
@@ -203,7 +234,9 @@ static enum copy_result find_server(struct copies *c, const struct copy *copy, b
 			return COPY_FULL;
 		c->server_added(c->context, *id);
 	}
-	*(slot < first + CACHE_PROBES ? slot : first) = (uint16_t)*id;
+	if (slot == first + CACHE_PROBES)
+		slot = first;
+	*slot = (uint16_t)*id;
 	return COPY_TAKEN;
 }
 
@@ -217,11 +250,14 @@ bool copy_decode_key(const struct copies *c, const struct copy *copy, uint32_t a
 	    .conn = {.addrs = (uint64_t)frontend_be << 32 | name_of(c->tables->director.director, &copy->ends.client),
 		     .ports = copy->ports,
 		     .to_ports = copy->to_ports,
-		     .word =
-			 (uint64_t)(then_ns >> LB_TICK_SHIFT) << 32 | LB_CONN_LIVE | copy->flags | (ipv6 ? LB_CONN_CLIENT6 : 0)}};
-	if (ipv6)
+		     .word = (uint64_t)(then_ns >> LB_TICK_SHIFT) << 32 | LB_CONN_LIVE | copy->flags}};
+	if (ipv6) {
+		e->conn.word |= LB_CONN_CLIENT6;
 		e->whole.client = e->whole.source = address6_pack(&copy->ends.client);
-	return (frontend_be || (copy->flags & LB_CONN_BINDING)) && (!ipv6 || c->tables->director.ipv6.conns);
+		if (!c->tables->director.ipv6.conns)
+			return false;
+	}
+	return frontend_be || (copy->flags & LB_CONN_BINDING);
 }
 
 enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e)
@@ -233,12 +269,16 @@ enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t
 	uint32_t id = 0;
 	uint64_t word;
 
-	if (!copy_decode_key(c, copy, age_ms, e) || (is_ipv6(&copy->server) && !t->ipv6.conns))
+	if (!copy_decode_key(c, copy, age_ms, e))
+		return COPY_UNKNOWN;
+	if (is_ipv6(&copy->server) && !t->ipv6.conns)
 		return COPY_UNKNOWN;
 	result = find_server(c, copy, is_tcp && copy->role != COPY_RETURNED, &id);
-	server = &t->servers[id];
-	if (result || !id || (server->forward == LB_FORWARD_LOCAL && !fits_local_server(copy)))
+	if (result != COPY_TAKEN || !id)
 		return result;
+	server = &t->servers[id];
+	if (server->forward == LB_FORWARD_LOCAL && !fits_local_server(copy))
+		return COPY_TAKEN;
 	word = e->conn.word | id << 16;
 	if (word & LB_CONN_BINDING) {
 		if (word & LB_CONN_CLIENT6)
@@ -257,6 +297,8 @@ enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t
 		if (server->forward == LB_FORWARD_LOCAL && keeps_client(copy))
 			word |= LB_CONN_LOCAL;
 	}
-	e->conn.word = word | (lb_server_is_ipv6(server) && !(word & LB_CONN_BINDING) ? LB_CONN_SERVER6 : 0);
+	if (lb_server_is_ipv6(server) && !(word & LB_CONN_BINDING))
+		word |= LB_CONN_SERVER6;
+	e->conn.word = word;
 	return COPY_TAKEN;
 }
