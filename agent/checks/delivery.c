@@ -34,14 +34,18 @@ static int listen_for(struct check_deliveries *all, struct ip_address sender)
 	if (tap->fd < 0) {
 		tap->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK | SOCK_CLOEXEC,
 				 ipv6 ? LB_ETHERTYPE_IPV6_BE : LB_ETHERTYPE_IPV4_BE);
-		err = tap->fd < 0 ? -errno : check_io_watch(all->io, EPOLL_CTL_ADD, tap->fd, EPOLLIN, CHECK_EVENT_DELIVERY);
+		if (tap->fd < 0)
+			return -errno;
+		err = check_io_watch(all->io, EPOLL_CTL_ADD, tap->fd, EPOLLIN, CHECK_EVENT_DELIVERY);
 		if (err) {
 			check_io_close(all->io, &tap->fd);
 			return err;
 		}
 	}
+	if (count > CHECK_DELIVERY_SENDERS_MAX)
+		return 0;
 	for (uint32_t i = 0; i < tap->sender_count; i++)
-		if (count > CHECK_DELIVERY_SENDERS_MAX || tap->senders[i] == ntohl(sender.in6.s6_addr32[3]))
+		if (tap->senders[i] == ntohl(sender.in6.s6_addr32[3]))
 			return 0;
 	tap->senders[count - 1] = ntohl(sender.in6.s6_addr32[3]);
 	for (uint32_t i = 0; i < count; i++)
@@ -49,7 +53,8 @@ static int listen_for(struct check_deliveries *all, struct ip_address sender)
 	code[1 + count] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, count == CHECK_DELIVERY_SENDERS_MAX ? SNAP_BYTES : 0);
 	code[2 + count] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, SNAP_BYTES);
 	err = set_filter(tap->fd, code, count + 3);
-	tap->sender_count += !err;
+	if (!err)
+		tap->sender_count = count;
 	return err;
 }
 
@@ -57,14 +62,20 @@ static int listen_for(struct check_deliveries *all, struct ip_address sender)
 static int take_port(struct check_attempt *attempt)
 {
 	const bool udp = attempt->way.udp;
-	const int fd =
-	    socket(ip_address_is6(attempt->address) ? AF_INET6 : AF_INET, (udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
+	const int family = ip_address_is6(attempt->address) ? AF_INET6 : AF_INET;
+	const int fd = socket(family, (udp ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC, 0);
 	struct sockaddr_in6 own = {0}; /* the port has the same place in both families */
 
 	attempt->delivery.fd = fd;
-	if (fd < 0 || set_filter(fd, &(struct sock_filter)BPF_STMT(BPF_RET | BPF_K, 0), 1) ||
-	    source_bind(fd, attempt->source, false) || (!udp && listen(fd, 1)) ||
-	    getsockname(fd, (struct sockaddr *)&own, &(socklen_t){sizeof(own)}))
+	if (fd < 0)
+		return -errno;
+	if (set_filter(fd, &(struct sock_filter)BPF_STMT(BPF_RET | BPF_K, 0), 1))
+		return -errno;
+	if (source_bind(fd, attempt->source, false))
+		return -errno;
+	if (!udp && listen(fd, 1))
+		return -errno;
+	if (getsockname(fd, (struct sockaddr *)&own, &(socklen_t){sizeof(own)}))
 		return -errno;
 	attempt->delivery.port = ntohs(own.sin6_port);
 	return 0;
@@ -75,19 +86,23 @@ static int send_to(const struct check_attempt *attempt, struct ip_address fronte
 {
 	const struct check_way *way = &attempt->way;
 	uint8_t payload[CHECK_LONG_SIZE];
+	struct inject_packet packet = {
+	    .from = attempt->source,
+	    .to = frontend,
+	    .from_port = attempt->delivery.port,
+	    .to_port = way->port,
+	    .ttl = LB_TTL_PLACED,
+	    .sequence = attempt->delivery.sequence,
+	    .payload = payload,
+	};
 
-	return inject_send(
-	    &(struct inject_packet){
-		.from = attempt->source,
-		.to = frontend,
-		.from_port = attempt->delivery.port,
-		.to_port = way->port,
-		.ttl = LB_TTL_PLACED,
-		.tcp_flags = way->udp ? 0 : tcp_flags,
-		.sequence = attempt->delivery.sequence + (tcp_flags == LB_TCP_RST),
-		.payload = payload,
-		.payload_size = way->udp ? check_socket_payload(&attempt->plan->spec.request, attempt->delivery.port, payload) : 0},
-	    &(struct inject_way){attempt->address, attempt->source, way->forward, way->tunnel_port});
+	if (tcp_flags == LB_TCP_RST)
+		packet.sequence++; /* the SYN took a number */
+	if (way->udp)
+		packet.payload_size = check_socket_payload(&attempt->plan->spec.request, attempt->delivery.port, payload);
+	else
+		packet.tcp_flags = tcp_flags;
+	return inject_send(&packet, &(struct inject_way){attempt->address, attempt->source, way->forward, way->tunnel_port});
 }
 
 static void release(struct check_deliveries *all, struct check_attempt *attempt)
@@ -110,6 +125,20 @@ static void fail(struct check_deliveries *all, struct check_attempt *attempt, ui
 			     director_forward_name(attempt->way.forward), cure);
 }
 
+static int ask_frontends(struct check_deliveries *all, const struct check_attempt *attempt)
+{
+	for (uint32_t i = 0; i < attempt->way.frontend_count; i++) {
+		int err = listen_for(all, attempt->frontends[i]);
+
+		if (err)
+			return err;
+		err = send_to(attempt, attempt->frontends[i], LB_TCP_SYN);
+		if (err)
+			return err;
+	}
+	return 0;
+}
+
 void check_delivery_start(struct check_deliveries *all, struct check_attempt *attempt)
 {
 	int err;
@@ -122,8 +151,8 @@ void check_delivery_start(struct check_deliveries *all, struct check_attempt *at
 	if (!ip_address_is_set(attempt->source))
 		attempt->source = source_towards(attempt->address);
 	err = take_port(attempt);
-	for (uint32_t i = 0; i < attempt->way.frontend_count && !err; i++)
-		err = listen_for(all, attempt->frontends[i]) ?: send_to(attempt, attempt->frontends[i], LB_TCP_SYN);
+	if (!err)
+		err = ask_frontends(all, attempt);
 	if (!err)
 		return;
 	release(all, attempt);
@@ -148,17 +177,27 @@ static void take_answer(struct check_deliveries *all, struct check_attempt *atte
 	check_attempt_finish(all->io, attempt, CHECK_PASSED, "%s", strcpy(reason, attempt->reason));
 }
 
+static bool is_answer_to(const struct check_attempt *attempt, uint8_t protocol, const uint8_t *l4)
+{
+	if (ntohs(lb_load16(l4 + LB_L4_DPORT)) != attempt->delivery.port)
+		return false;
+	if (ntohs(lb_load16(l4 + LB_L4_SPORT)) != attempt->way.port)
+		return false;
+	if (attempt->way.udp)
+		return protocol == IPPROTO_UDP;
+	return protocol == IPPROTO_TCP && ntohl(lb_load32(l4 + LB_TCP_SEQ + sizeof(uint32_t))) == attempt->delivery.sequence + 1;
+}
+
 static void take_packet(struct check_deliveries *all, const uint8_t *ip, bool ipv6)
 {
-	const uint8_t *l4 = ip + (ipv6 ? LB_IP6_LEN : (ip[0] & 15) * 4), protocol = ip[ipv6 ? LB_IP6_NEXT : LB_IP_PROTO];
+	const uint8_t *l4 = ip + (ipv6 ? LB_IP6_LEN : (ip[0] & 15) * 4);
+	const uint8_t protocol = ip[ipv6 ? LB_IP6_NEXT : LB_IP_PROTO];
 	struct ip_address sender = ip_address_of4((struct in_addr){lb_load32(ip + LB_IP_SADDR)});
 
 	if (ipv6)
 		memcpy(&sender, ip + LB_IP6_SADDR, sizeof(sender));
 	for (struct check_attempt *a = all->running; a; a = a->delivery.next) {
-		if (protocol != (a->way.udp ? IPPROTO_UDP : IPPROTO_TCP) ||
-		    ntohs(lb_load16(l4 + LB_L4_DPORT)) != a->delivery.port || ntohs(lb_load16(l4 + LB_L4_SPORT)) != a->way.port ||
-		    (!a->way.udp && ntohl(lb_load32(l4 + LB_TCP_SEQ + sizeof(uint32_t))) != a->delivery.sequence + 1))
+		if (!is_answer_to(a, protocol, l4))
 			continue;
 		for (uint32_t i = 0; i < a->way.frontend_count; i++) {
 			if (ip_address_equals(a->frontends[i], sender)) {
@@ -172,7 +211,9 @@ static void take_packet(struct check_deliveries *all, const uint8_t *ip, bool ip
 void check_deliveries_ready(struct check_deliveries *all)
 {
 	for (int ipv6 = 0; ipv6 <= 1; ipv6++) {
-		for (int reads = 0; all->taps[ipv6].fd >= 0 && reads < READS_MAX; reads++) {
+		if (all->taps[ipv6].fd < 0)
+			continue;
+		for (int reads = 0; reads < READS_MAX; reads++) {
 			uint8_t ip[SNAP_BYTES] = {0};
 
 			if (recv(all->taps[ipv6].fd, ip, sizeof(ip), 0) < 0)

@@ -22,28 +22,41 @@ bool check_notices_add(struct check_notices *notices, const struct check_link *s
 		link++;
 	if (link->server != server)
 		return true;
-	made = notices->count < WAITING_MAX ? calloc(1, sizeof(*made)) : NULL;
+	if (notices->count >= WAITING_MAX)
+		return false;
+	made = calloc(1, sizeof(*made));
 	if (!made)
 		return false;
 	made->server = link->verdict->server;
 	made->attempt = (struct check_attempt){
 	    .plan = link->command, .service = made->server.service, .address = made->server.address, .port = link->port};
 	link->command->references++;
-	*(notices->count++ ? &notices->last->next : &notices->first) = made;
+	if (notices->count)
+		notices->last->next = made;
+	else
+		notices->first = made;
+	notices->count++;
 	notices->last = made;
 	return true;
 }
 
 int64_t check_notices_due_ns(const struct check_notices *notices, const struct check_runner *runner, int64_t now_ns)
 {
-	return notices->deadline_ns ?: notices->count && check_runner_has_room(runner) ? now_ns : INT64_MAX;
+	if (notices->deadline_ns)
+		return notices->deadline_ns;
+	if (notices->count && check_runner_has_room(runner))
+		return now_ns;
+	return INT64_MAX;
 }
 
 void check_notices_step(struct check_notices *notices, struct check_runner *runner, int64_t now_ns)
 {
 	struct check_attempt *attempt = &notices->first->attempt;
 
-	(notices->deadline_ns ? check_runner_expire : check_runner_start)(runner, attempt);
+	if (notices->deadline_ns)
+		check_runner_expire(runner, attempt);
+	else
+		check_runner_start(runner, attempt);
 	notices->deadline_ns = now_ns + attempt->plan->spec.timing.timeout_ms * NS_PER_MS;
 }
 

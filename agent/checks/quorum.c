@@ -15,8 +15,12 @@ bool check_quorum_judge(struct check_link *service)
 		if (link != link->server || link->backup)
 			continue;
 		all += link->weight;
-		if (link->verdict->usable)
-			*(link->verdict->health.state == CHECK_PENDING ? &pending : &passing) += link->weight;
+		if (!link->verdict->usable)
+			continue;
+		if (link->verdict->health.state == CHECK_PENDING)
+			pending += link->weight;
+		else
+			passing += link->weight;
 	}
 	if (passing >= service->quorum + (passing == all ? 0 : margin))
 		service->quorum_state = CHECK_UP;
@@ -25,16 +29,26 @@ bool check_quorum_judge(struct check_link *service)
 	return service->quorum_state != before;
 }
 
+static bool has_usable_backup(const struct check_link *service)
+{
+	for (const struct check_link *link = service; link->service == service; link++)
+		if (link->backup && link->weight && link->verdict->usable)
+			return true;
+	return false;
+}
+
 /* Without a backup, too few servers are better than none. */
 bool check_quorum_enforce(const struct check_link *service)
 {
-	bool yields = false, changed = false;
+	const bool uses_backups = service->quorum_state == CHECK_DOWN && has_usable_backup(service);
+	bool changed = false;
 
-	for (const struct check_link *link = service; link->service == service; link++)
-		yields |= service->quorum_state == CHECK_DOWN && link->backup && link->weight && link->verdict->usable;
 	for (const struct check_link *link = service; link->service == service; link++) {
-		changed |= link->verdict->yields != (yields && !link->backup);
-		link->verdict->yields = yields && !link->backup;
+		const bool yields = uses_backups && !link->backup;
+
+		if (link->verdict->yields != yields)
+			changed = true;
+		link->verdict->yields = yields;
 	}
 	return changed;
 }

@@ -64,7 +64,9 @@ static int export(struct cli *cli)
 	if (api_get(cli->api, NULL, &file, "fairlead/mesh"))
 		return cli_fail_api(cli);
 	mesh_print(file, stdout);
-	return fflush(stdout) || ferror(stdout) ? cli_fail(cli, "cannot write the mesh file: %s", strerror(errno)) : 0;
+	if (fflush(stdout) || ferror(stdout))
+		return cli_fail(cli, "cannot write the mesh file: %s", strerror(errno));
+	return 0;
 }
 
 /* count: of the arguments [SERVICE] SERVER. */
@@ -75,16 +77,19 @@ static int change_server(struct cli *cli, const char *method, size_t count, json
 
 	if (cli_given(cli, "local"))
 		return cli_fail(cli, "--local acts on this machine; leave out -H");
-	err = count > 1
-		  ? api_call(cli->api, method, NULL, body, &reply, "fairlead/services", cli->args[0], "servers", cli->args[1], NULL)
-		  : api_call(cli->api, method, NULL, body, &reply, "fairlead/servers", cli->args[0], NULL);
+	if (count > 1)
+		err = api_call(cli->api, method, NULL, body, &reply, "fairlead/services", cli->args[0], "servers", cli->args[1],
+			       NULL);
+	else
+		err = api_call(cli->api, method, NULL, body, &reply, "fairlead/servers", cli->args[0], NULL);
 	return report(cli, err, reply);
 }
 
 static int get_servers(const struct cli *cli, const char *service, json_t **rows)
 {
-	return service ? api_get(cli->api, NULL, rows, "fairlead/services", service, "servers")
-		       : api_get(cli->api, NULL, rows, "fairlead/servers");
+	if (service)
+		return api_get(cli->api, NULL, rows, "fairlead/services", service, "servers");
+	return api_get(cli->api, NULL, rows, "fairlead/servers");
 }
 
 static int add(struct cli *cli)
@@ -113,27 +118,48 @@ static int weight(struct cli *cli)
 			     json_pack("{so}", "weight", json_loads(text, JSON_DECODE_ANY, NULL) ?: json_string(text)));
 }
 
+static bool has_text(const json_t *object, const char *key, const char *text)
+{
+	return !strcmp(json_text(object, key) ?: "", text);
+}
+
+static bool is_row_of(const json_t *row, const struct host_port *wanted)
+{
+	struct host_port at;
+
+	if (!host_port_parse(json_text(row, "server") ?: "", &at))
+		return false;
+	if (strcmp(at.host, wanted->host) != 0 && !has_text(row, "name", wanted->host))
+		return false;
+	if (!wanted->port || at.port == wanted->port)
+		return true;
+	return !at.port && !has_text(row, "state", "active");
+}
+
 /* A director that does not answer may have connections, and so counts as one. An election is no reason to give up. */
 static int count_connections(void *context, uint64_t *open, struct error *error)
 {
 	const struct cli *cli = context;
+	const char *service = cli->arg_count > 1 ? cli->args[0] : NULL;
 	AUTO_JSON json_t *rows = NULL;
-	struct host_port wanted = {0}, at;
+	struct host_port wanted = {0};
 	const json_t *row, *director;
 	size_t i, d;
 
-	*open = get_servers(cli, cli->arg_count > 1 ? cli->args[0] : NULL, &rows) != 0;
-	if (*open && api_status(cli->api) != 503)
-		return error_set(error, -EIO, "%s", api_error(cli->api));
+	*open = 0;
+	if (get_servers(cli, service, &rows)) {
+		*open = 1;
+		if (api_status(cli->api) != 503)
+			return error_set(error, -EIO, "%s", api_error(cli->api));
+	}
 	(void)host_port_parse(cli->args[cli->arg_count - 1], &wanted);
 	json_array_foreach (rows, i, row) {
-		if (!host_port_parse(json_text(row, "server") ?: "", &at) ||
-		    (strcmp(at.host, wanted.host) != 0 && strcmp(json_text(row, "name") ?: "", wanted.host) != 0) ||
-		    (wanted.port && at.port != wanted.port && (at.port || !strcmp(json_text(row, "state") ?: "", "active"))))
+		if (!is_row_of(row, &wanted))
 			continue;
 		*open += (uint64_t)json_number_or(row, "connections", 0);
 		json_array_foreach (json_object_get(row, "directors"), d, director)
-			*open += !strcmp(json_text(director, "state") ?: "", "unknown");
+			if (has_text(director, "state", "unknown"))
+				(*open)++;
 	}
 	return 0;
 }
@@ -144,10 +170,25 @@ static int drain(struct cli *cli)
 
 	if (change_server(cli, "PATCH", cli->arg_count, json_pack("{ss}", "state", "drain")))
 		return 1;
-	return (cli_true(cli, "wait") || cli_given(cli, "timeout")) &&
-		       balancer_await_idle(count_connections, cli, cli_number(cli, "timeout"), &error)
-		   ? cli_fail(cli, "%s", error.message)
-		   : 0;
+	if (!cli_true(cli, "wait") && !cli_given(cli, "timeout"))
+		return 0;
+	if (balancer_await_idle(count_connections, cli, cli_number(cli, "timeout"), &error))
+		return cli_fail(cli, "%s", error.message);
+	return 0;
+}
+
+/* NULL: the director agrees with the row. */
+static const char *dissent_of(const json_t *director, const json_t *row)
+{
+	const char *reason = json_text(director, "reason");
+
+	if (reason)
+		return reason;
+	if (!json_equal(json_object_get(director, "state"), json_object_get(row, "state")))
+		return json_text(director, "state");
+	if (json_number_or(director, "weight", 0) != json_number_or(row, "weight", 0))
+		return "another weight";
+	return NULL;
 }
 
 /* Directors that say the same come together. */
@@ -159,11 +200,7 @@ static void print_dissent(const json_t *row, FILE *out)
 	size_t i;
 
 	json_array_foreach (json_object_get(row, "directors"), i, director) {
-		text = json_text(director, "reason")
-			   ?: !json_equal(json_object_get(director, "state"), json_object_get(row, "state"))
-			      ? json_text(director, "state")
-			  : json_number_or(director, "weight", 0) != json_number_or(row, "weight", 0) ? "another weight"
-												      : NULL;
+		text = dissent_of(director, row);
 		if (text)
 			json_object_set_new(notes, text,
 					    json_sprintf("%s, %s", json_text(notes, text) ?: "", json_text(director, "node")));
@@ -185,8 +222,9 @@ static void print_servers(const json_t *rows)
 		return;
 	fputs("SERVICE\tSERVER\tSTATE\tWEIGHT\tACTIVE\tUP ON\tNOTE\n", out);
 	json_array_foreach (rows, i, row) {
-		fprintf(out, json_text(row, "name") ? "%s\t%s (%s)" : "%s\t%s%s", json_text(row, "service"),
-			json_text(row, "server"), json_text(row, "name") ?: "");
+		fprintf(out, "%s\t%s", json_text(row, "service"), json_text(row, "server"));
+		if (json_text(row, "name"))
+			fprintf(out, " (%s)", json_text(row, "name"));
 		fprintf(out, "\t%s\t%lld\t%lld\t%lld of %zu nodes\t", json_text(row, "state"), json_number_or(row, "weight", 0),
 			json_number_or(row, "connections", 0), json_number_or(row, "up", 0),
 			json_array_size(json_object_get(row, "directors")));
@@ -203,10 +241,13 @@ static int list(struct cli *cli)
 
 	if (get_servers(cli, cli->arg_count ? cli->args[0] : NULL, &rows))
 		return cli_fail_api(cli);
-	if (cli_true(cli, "json"))
-		return json_dumpf(rows, stdout, JSON_INDENT(2)) || puts("") < 0;
-	print_servers(rows);
-	return 0;
+	if (!cli_true(cli, "json")) {
+		print_servers(rows);
+		return 0;
+	}
+	if (json_dumpf(rows, stdout, JSON_INDENT(2)))
+		return 1;
+	return puts("") < 0;
 }
 
 void balancer_print_cluster(const char *host, const char *service)
@@ -215,9 +256,10 @@ void balancer_print_cluster(const char *host, const char *service)
 	AUTO_JSON json_t *rows = NULL;
 
 	fflush(stdout);
-	if (cli.api)
-		api_set_timeout(cli.api, SERVERS_MS);
-	if (cli.api && !get_servers(&cli, service, &rows) && json_array_size(rows)) {
+	if (!cli.api)
+		return;
+	api_set_timeout(cli.api, SERVERS_MS);
+	if (!get_servers(&cli, service, &rows) && json_array_size(rows)) {
 		puts("\nOn all directors:");
 		print_servers(rows);
 	}
@@ -237,15 +279,19 @@ void balancer_print_scaling(const char *host, const char *service)
 		(void)api_get(api, json_pack("{s{s[s]}}", "filters", "label", "fairlead.scale"), &all, "services");
 	}
 	json_array_foreach (all, i, item) {
-		const json_t *spec = json_object_get(item, "Spec"), *labels = json_object_get(spec, "Labels"),
-			     *status = json_object_get(item, "ScaleStatus");
+		const json_t *spec = json_object_get(item, "Spec");
+		const json_t *labels = json_object_get(spec, "Labels");
+		const json_t *status = json_object_get(item, "ScaleStatus");
 
 		if (service && strcmp(service, json_text(spec, "Name")) != 0)
 			continue;
-		printf("%s%s scales %s by %s", i && !service ? "" : "\n", json_text(spec, "Name"),
-		       json_text(labels, "fairlead.scale"), json_text(labels, "fairlead.scale.target"));
-		printf(status ? "; at %.19sZ from %s\n" : "%s%s\n", json_text(status, "ChangedAt") ?: "",
-		       json_text(status, "Message") ?: "");
+		if (!i || service)
+			putchar('\n');
+		printf("%s scales %s by %s", json_text(spec, "Name"), json_text(labels, "fairlead.scale"),
+		       json_text(labels, "fairlead.scale.target"));
+		if (status)
+			printf("; at %.19sZ from %s", json_text(status, "ChangedAt") ?: "", json_text(status, "Message") ?: "");
+		putchar('\n');
 	}
 	api_close(api);
 }

@@ -15,7 +15,9 @@ static void add_endpoint(struct kept_ports *kept, const char *endpoint)
 
 	if (colon)
 		own_ports_add(&kept->ports, OWN_PORT_CLUSTER, (uint32_t)strtoul(colon + 1, NULL, 10));
-	if (host_port_parse(endpoint, &at) && ip_address_parse(at.host, &address) && kept->host_count < OWN_PORTS_MAX)
+	if (!host_port_parse(endpoint, &at))
+		return;
+	if (ip_address_parse(at.host, &address) && kept->host_count < OWN_PORTS_MAX)
 		kept->hosts[kept->host_count++] = address;
 }
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "control/base/duration.h"
 #include "control/base/nanoseconds.h"
@@ -20,34 +21,48 @@ static double take_number(const char **text, const char *characters)
 	const double number = strtod(start, &end);
 
 	*text += strspn(start, characters);
-	return end == *text && number >= 0.001 && number <= 1e9 ? number : 0;
+	if (end != *text)
+		return 0;
+	return number >= 0.001 && number <= 1e9 ? number : 0;
 }
 
 static bool parse_bounds(const char *text, struct scale_rule *rule)
 {
 	rule->min = (uint32_t)take_number(&text, "0123456789");
-	if (*text++ != '-')
+	if (*text != '-')
 		return false;
+	text++;
 	rule->max = (uint32_t)take_number(&text, "0123456789");
-	return !*text && rule->min && rule->min <= rule->max && rule->max <= SCALE_REPLICAS_MAX;
+	if (*text)
+		return false;
+	return rule->min && rule->min <= rule->max && rule->max <= SCALE_REPLICAS_MAX;
+}
+
+/* SCALE_METRICS: there is none of this name. */
+static enum scale_metric find_metric(const char *name, size_t length)
+{
+	for (enum scale_metric m = 0; m < SCALE_METRICS; m++)
+		if (strlen(scale_metric_names[m]) == length && !strncmp(name, scale_metric_names[m], length))
+			return m;
+	return SCALE_METRICS;
 }
 
 static bool parse_targets(const char *text, struct scale_rule *rule)
 {
-	do {
+	for (;;) {
 		const size_t length = strcspn(text, "=");
-		int m = 0;
+		const enum scale_metric m = find_metric(text, length);
 
-		while (m < SCALE_METRICS && (strncmp(text, scale_metric_names[m], length) != 0 || scale_metric_names[m][length]))
-			m++;
 		if (m == SCALE_METRICS || !text[length] || rule->targets[m] > 0)
 			return false;
 		text += length + 1;
 		rule->targets[m] = take_number(&text, "0123456789.");
-		if (rule->targets[m] <= 0 || (*text && *text != ','))
+		if (rule->targets[m] <= 0)
 			return false;
-	} while (*text++);
-	return true;
+		if (*text != ',')
+			return *text == '\0';
+		text++;
+	}
 }
 
 /* NULL, or what the label needs instead. */
@@ -74,12 +89,15 @@ int scale_rule_read(const Fl__ServiceSpec *spec, struct scale_rule *rule, struct
 
 	*rule = (struct scale_rule){0};
 	for (size_t i = 0; spec && i < spec->n_labels; i++) {
-		const char *key = spec->labels[i]->key ?: "", *text = spec->labels[i]->value ?: "", *cure;
+		const char *key = spec->labels[i]->key ?: "";
+		const char *text = spec->labels[i]->value ?: "";
+		const char *cure;
 
 		if (strncmp(key, SCALE_LABEL, strlen(SCALE_LABEL)) != 0)
 			continue;
 		has_label = true;
-		if ((cure = parse_label(key + strlen(SCALE_LABEL), text, &read)))
+		cure = parse_label(key + strlen(SCALE_LABEL), text, &read);
+		if (cure)
 			return error_set(error, -EINVAL, "label %.64s=%.64s is not valid; use %s", key, text, cure);
 	}
 	if (!has_label)
@@ -120,5 +138,7 @@ Fl__ServiceSpec *scale_keep_replicas(const Fl__ServiceSpec *current, Fl__Service
 
 	if (scale_rule_read(next, &rule, NULL) || !rule.max)
 		return next;
-	return scale_spec(next, replicas < rule.min ? rule.min : replicas > rule.max ? rule.max : replicas, copy);
+	if (replicas < rule.min)
+		return scale_spec(next, rule.min, copy);
+	return scale_spec(next, MIN(replicas, rule.max), copy);
 }

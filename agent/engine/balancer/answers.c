@@ -2,6 +2,7 @@
 #include "agent/engine/balancer/answers.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "agent/engine/balancer/serving.h"
 #include "agent/static/field.h"
@@ -12,8 +13,9 @@
 
 bool answers_are_due_from(const Fl__Node *node)
 {
-	return node->description && node->description->balancing_level >= BALANCING_SERVERS_LEVEL && node->status &&
-	       node->status->state != FL__NODE_STATUS__STATE__DOWN;
+	if (!node->description || node->description->balancing_level < BALANCING_SERVERS_LEVEL)
+		return false;
+	return node->status && node->status->state != FL__NODE_STATUS__STATE__DOWN;
 }
 
 static const char *name_of(const Fl__Node *node)
@@ -29,10 +31,15 @@ static json_t *said_of(const json_t *answers, const Fl__Node *node, const char *
 /* notes: the nodes that say each text, so that it is printed once. */
 static void note(json_t *notes, const char *text, const Fl__Node *node)
 {
-	const char *others = text ? json_text(notes, text) : NULL;
+	const char *others;
 
-	if (text)
-		json_object_set_new(notes, text, json_sprintf("%s%s%s", others ?: "", others ? ", " : "", name_of(node)));
+	if (!text)
+		return;
+	others = json_text(notes, text);
+	if (others)
+		json_object_set_new(notes, text, json_sprintf("%s, %s", others, name_of(node)));
+	else
+		json_object_set_new(notes, text, json_string(name_of(node)));
 }
 
 static void warn(json_t *notes, struct change *change)
@@ -58,8 +65,7 @@ int answers_judge(const struct store_view *view, json_t *answers, struct change 
 		bool is_taken = false;
 		struct error why;
 
-		FOR_EACH_NODE(view, i, node)
-		{
+		FOR_EACH_NODE (view, i, node) {
 			const json_t *said = said_of(answers, node, json_text(entry, "name"));
 			const char *text = json_text(said, "refusal") ?: json_text(said, "warning");
 
@@ -80,6 +86,15 @@ int answers_judge(const struct store_view *view, json_t *answers, struct change 
 	return 0;
 }
 
+static const char *state_of_change(const Fl__Node *node, const json_t *answer)
+{
+	if (json_text(answer, "failure"))
+		return "failed";
+	if (answer)
+		return "applied";
+	return answers_are_due_from(node) ? "pending" : "down";
+}
+
 json_t *answers_nodes(const struct store_view *view, json_t *answers, struct change *change)
 {
 	AUTO_JSON json_t *notes = json_object();
@@ -88,16 +103,11 @@ json_t *answers_nodes(const struct store_view *view, json_t *answers, struct cha
 	const Fl__Node *node;
 	const char *service;
 
-	FOR_EACH_NODE(view, i, node)
-	{
+	FOR_EACH_NODE (view, i, node) {
 		const json_t *answer = json_object_get(answers, node->id);
 		const char *failure = json_text(answer, "failure");
 
-		json_array_append_new(nodes, json_pack("{ss ss ss*}", "node", name_of(node), "state",
-						       failure                      ? "failed"
-						       : answer                     ? "applied"
-						       : answers_are_due_from(node) ? "pending"
-										    : "down",
+		json_array_append_new(nodes, json_pack("{ss ss ss*}", "node", name_of(node), "state", state_of_change(node, answer),
 						       "reason", failure));
 		json_object_foreach (change->touched, service, position)
 			note(notes, json_text(said_of(answers, node, service), "problem"), node);
@@ -199,6 +209,14 @@ static bool is_unknown(const struct store_view *view, json_t *answers, const Fl_
 	return serving_includes(answers, node, service_named(view, service), &held) && !serving_has_rejoined(view, answers, node);
 }
 
+/* said: a node's answer for the service. from: the server's row in it. */
+static const char *why_down(const json_t *said, const json_t *from)
+{
+	if (!said)
+		return "the node does not answer";
+	return json_text(from, "reason") ?: json_text(said, "problem");
+}
+
 /* Directors that copy their flows each count all connections. */
 static void add_director(const struct store_view *view, json_t *rows, json_t *answers, const Fl__Node *node, const char *service)
 {
@@ -216,16 +234,16 @@ static void add_director(const struct store_view *view, json_t *rows, json_t *an
 		const json_t *from = json_object_get(own, server);
 		const json_int_t sum = json_number_or(row, "connections", 0), more = json_number_or(from, "connections", 0);
 		const bool is_up = json_is_true(json_object_get(from, "up"));
+		const char *state = json_text(from, "state") ?: no_state;
+		const char *reason = is_up ? NULL : why_down(said, from);
 
-		json_integer_set(json_object_get(row, "up"), json_number_or(row, "up", 0) + is_up);
-		json_integer_set(json_object_get(row, "connections"), !copies ? sum + more : sum > more ? sum : more);
+		if (is_up)
+			json_integer_set(json_object_get(row, "up"), json_number_or(row, "up", 0) + 1);
+		json_integer_set(json_object_get(row, "connections"), copies ? MAX(sum, more) : sum + more);
 		json_array_append_new(json_object_get(row, "directors"),
-				      json_pack("{ss sb ss sI sI ss*}", "node", name_of(node), "up", is_up, "state",
-						json_text(from, "state") ?: no_state, "weight", json_number_or(from, "weight", 0),
-						"connections", more, "reason",
-						is_up  ? NULL
-						: said ? json_text(from, "reason") ?: json_text(said, "problem")
-						       : "the node does not answer"));
+				      json_pack("{ss sb ss sI sI ss*}", "node", name_of(node), "up", is_up, "state", state,
+						"weight", json_number_or(from, "weight", 0), "connections", more, "reason",
+						reason));
 	}
 }
 
@@ -249,12 +267,16 @@ static void list_service(const struct store_view *view, json_t *answers, const j
 
 	json_array_foreach (json_object_get(entry, "backends"), i, row)
 		row_of(rows, service, mesh_field_backend(row).text, row);
-	FOR_EACH_NODE(view, nodes, node)
-	json_array_foreach (json_object_get(said_of(answers, node, service), "servers"), i, row)
-		json_object_set(resolved, json_text(row, "name") ?: "", row_of(rows, service, json_text(row, "server") ?: "", row));
-	FOR_EACH_NODE(view, nodes, node)
-	if (constraints_admit(spec, node) && !is_spare(answers, node, service))
-		add_director(view, rows, answers, node, service);
+	FOR_EACH_NODE (view, nodes, node) {
+		json_array_foreach (json_object_get(said_of(answers, node, service), "servers"), i, row) {
+			json_t *listed = row_of(rows, service, json_text(row, "server") ?: "", row);
+
+			json_object_set(resolved, json_text(row, "name") ?: "", listed);
+		}
+	}
+	FOR_EACH_NODE (view, nodes, node)
+		if (constraints_admit(spec, node) && !is_spare(answers, node, service))
+			add_director(view, rows, answers, node, service);
 	json_object_foreach (rows, server, row)
 		if (host_port_parse(server, &at) && !json_object_get(resolved, at.host))
 			json_array_append(list, row);
@@ -262,7 +284,8 @@ static void list_service(const struct store_view *view, json_t *answers, const j
 
 json_t *answers_servers(const struct store_view *view, json_t *answers, const char *service)
 {
-	AUTO_JSON json_t *names = service ? json_pack("{sn}", service) : NULL, *file = file_export(view, names, NULL);
+	AUTO_JSON json_t *names = service ? json_pack("{sn}", service) : NULL;
+	AUTO_JSON json_t *file = file_export(view, names, NULL);
 	json_t *list = json_array(), *entry;
 	size_t i;
 

@@ -116,23 +116,35 @@ static bool lacks_leader(struct job *job, int err)
 	return true;
 }
 
+/* The IDs of the nodes that owe an answer. The caller frees the array. Without memory it is NULL, and *count stays. */
+static char **list_missing(const struct store_view *view, const json_t *answers, size_t *count)
+{
+	char **missing = (char **)calloc(store_count(view, STORE_NODE) + 1, sizeof(char *));
+	struct store_iterator nodes;
+	const Fl__Node *node;
+	size_t found = 0;
+
+	if (!missing)
+		return NULL;
+	store_iterate(view, STORE_NODE, &nodes);
+	while ((node = store_next(&nodes)))
+		if (answers_are_due_from(node) && !json_object_get(answers, node->id))
+			missing[found++] = node->id;
+	*count = found;
+	return missing;
+}
+
 static void look(uv_timer_t *timer)
 {
 	struct job *job = timer->data;
 	const struct manager *manager = job->api->engine->manager;
 	const uint64_t now = uv_now(timer->loop);
-	AUTO_FREE char **missing =
-	    manager ? (char **)calloc(store_count(manager_view(manager), STORE_NODE) + 1, sizeof(char *)) : NULL;
-	struct store_iterator nodes;
-	const Fl__Node *node;
+	AUTO_FREE char **missing = NULL;
 
-	job->question.to = missing;
 	job->question.n_to = 0;
-	if (missing)
-		store_iterate(manager_view(manager), STORE_NODE, &nodes);
-	while (missing && (node = store_next(&nodes)))
-		if (answers_are_due_from(node) && !json_object_get(job->answers, node->id))
-			missing[job->question.n_to++] = node->id;
+	if (manager)
+		missing = list_missing(manager_view(manager), job->answers, &job->question.n_to);
+	job->question.to = missing;
 	if (!job->question.n_to || now >= job->ends_ms || job->is_abandoned) {
 		job_step *step = steal_ptr(&job->surveyed);
 
@@ -208,7 +220,10 @@ static void on_proposed(void *context, const struct manager_outcome *outcome)
 		return;
 	if (outcome->count && *outcome->outcomes == STORE_DONE) {
 		await_nodes(job);
-	} else if (++job->conflicts < CONFLICTS_MAX) {
+		return;
+	}
+	job->conflicts++;
+	if (job->conflicts < CONFLICTS_MAX) {
 		read_store(job);
 	} else {
 		error_set(&job->change.error, -ENOLINK, "others have changed the same services %d times meanwhile; try again",
@@ -244,13 +259,19 @@ static void take_servers(struct job *job, const struct store_view *view)
 static void survey_servers(struct job *job, const struct store_view *view)
 {
 	const char *reference = job->change.service;
-	const Fl__Service *service = reference ? service_named(view, reference) ?: store_get(view, STORE_SERVICE, reference) : NULL;
 
-	snprintf(job->service, sizeof(job->service), "%s", service ? service->spec->name : "");
-	if (reference && !service && error_set(&job->change.error, -ENOENT, "service %.64s not found", reference))
-		fail(job);
-	else
-		survey(job, (Fl__Survey){.servers_of = job->service}, take_servers);
+	job->service[0] = '\0';
+	if (reference) {
+		const Fl__Service *service = service_named(view, reference) ?: store_get(view, STORE_SERVICE, reference);
+
+		if (!service) {
+			error_set(&job->change.error, -ENOENT, "service %.64s not found", reference);
+			fail(job);
+			return;
+		}
+		snprintf(job->service, sizeof(job->service), "%s", service->spec->name);
+	}
+	survey(job, (Fl__Survey){.servers_of = job->service}, take_servers);
 }
 
 static void plan(uv_work_t *work)
@@ -298,6 +319,16 @@ static void on_gone(void *job)
 	((struct job *)job)->is_abandoned = true;
 }
 
+/* NULL: the request takes no flag of this name. */
+static bool *find_flag(struct job *job, const char *name)
+{
+	if (job->planner && !strcmp(name, "dry-run"))
+		return &job->is_dry_run;
+	if (job->planner == change_apply && !strcmp(name, "prune"))
+		return &job->change.prunes;
+	return NULL;
+}
+
 /* A misspelt "dry-run" must not apply the file, and one without a value is true. */
 static int read_request(struct job *job)
 {
@@ -307,14 +338,15 @@ static int read_request(struct job *job)
 	size_t size;
 	const char *body = api_request_body(job->request, &size);
 
-	c->service = strstr(api_request_pattern(job->request), "{service}") ? api_request_param(job->request, "service") : NULL;
-	c->server = strstr(api_request_pattern(job->request), "{server}") ? api_request_param(job->request, "server") : NULL;
-	c->file_name = is_file ? api_query_get(query, "name") ?: "mesh.json" : NULL;
+	if (strstr(api_request_pattern(job->request), "{service}"))
+		c->service = api_request_param(job->request, "service");
+	if (strstr(api_request_pattern(job->request), "{server}"))
+		c->server = api_request_param(job->request, "server");
+	if (is_file)
+		c->file_name = api_query_get(query, "name") ?: "mesh.json";
 	for (size_t i = 0; i < query->count; i++) {
 		const char *name = query->pairs[i].name;
-		bool *flag = job->planner && !strcmp(name, "dry-run") ? &job->is_dry_run
-			     : is_file && !strcmp(name, "prune")      ? &c->prunes
-								      : NULL;
+		bool *flag = find_flag(job, name);
 
 		if (flag)
 			*flag = !*query->pairs[i].value || api_query_bool(query, name, false);
@@ -323,20 +355,25 @@ static int read_request(struct job *job)
 			    &c->error, -EINVAL,
 			    "the parameter %.64s is not known here; a change takes dry-run, and a file also prune and name", name);
 	}
-	return json_file_parse(size || is_file ? body ?: "" : "{}", size || is_file ? size : 2, c->file_name ?: "the body",
-			       &c->body, &c->error);
+	if (!size) {
+		body = is_file ? "" : "{}";
+		size = strlen(body);
+	}
+	return json_file_parse(body, size, c->file_name ?: "the body", &c->body, &c->error);
 }
 
 /* NULL: it has been answered. */
 static struct job *begin(struct api_request *request, struct balancer_api *api, change_planner *planner)
 {
-	struct job *job = api->engine->state == API_SWARM_MANAGER ? malloc(sizeof(*job)) : NULL, **link = &api->jobs;
+	struct job *job, **link = &api->jobs;
 
+	if (api->engine->state != API_SWARM_MANAGER) {
+		api_reply_not_manager(request, api->engine->state);
+		return NULL;
+	}
+	job = malloc(sizeof(*job));
 	if (!job) {
-		if (api->engine->state == API_SWARM_MANAGER)
-			call_fail(request, -ENOMEM);
-		else
-			api_reply_not_manager(request, api->engine->state);
+		call_fail(request, -ENOMEM);
 		return NULL;
 	}
 	*job = (struct job){
@@ -382,9 +419,15 @@ static bool has_pools(const struct store_view *view)
 	const Fl__Service *service;
 
 	store_iterate(view, STORE_SERVICE, &services);
-	while ((service = store_next(&services)) && !service_has_pool(service->spec))
-		continue;
-	return service;
+	while ((service = store_next(&services)))
+		if (service_has_pool(service->spec))
+			return true;
+	return false;
+}
+
+static bool knows_leader(const struct manager *manager)
+{
+	return manager && (manager_leads(manager) || manager_leader_address(manager));
 }
 
 /* `fairlead backends` asks this, so it waits for no election, and in a cluster without servers for no node. */
@@ -393,7 +436,9 @@ static void get_servers(struct api_request *request, void *api)
 	const struct manager *manager = ((struct balancer_api *)api)->engine->manager;
 	struct job *job = begin(request, api, NULL);
 
-	if (!job || lacks_leader(job, manager && (manager_leads(manager) || manager_leader_address(manager)) ? 0 : -ENOLINK))
+	if (!job)
+		return;
+	if (lacks_leader(job, knows_leader(manager) ? 0 : -ENOLINK))
 		return;
 	if (job->change.service || has_pools(manager_view(manager)))
 		survey_servers(job, manager_view(manager));

@@ -52,12 +52,15 @@ bool serving_includes(json_t *answers, const Fl__Node *node, const Fl__Service *
 	const struct balancing options = service_balancing(service ? service->spec : NULL);
 	const struct ip_address_text vtep = vtep_text(node);
 	bool stands_by = options.announce == BALANCING_ANNOUNCE_ARP;
-	struct ip_address address;
 
 	*held = NULL;
 	if (!node->description || (service && !constraints_admit(service->spec, node)))
 		return false;
-	for (uint32_t i = 0; ip_address_is_set(address = announce_address(&options, i)); i++) {
+	for (uint32_t i = 0;; i++) {
+		const struct ip_address address = announce_address(&options, i);
+
+		if (!ip_address_is_set(address))
+			break;
 		*held = find_held(answers, address, vtep.text);
 		if (*held)
 			return true;
@@ -96,12 +99,15 @@ static bool is_member(const struct store_view *view, const char *vtep)
 static bool has_address(const Fl__Service *service, const char *text)
 {
 	const struct balancing options = service_balancing(service->spec);
-	struct ip_address address;
 
-	for (uint32_t i = 0; ip_address_is_set(address = announce_address(&options, i)); i++)
+	for (uint32_t i = 0;; i++) {
+		const struct ip_address address = announce_address(&options, i);
+
+		if (!ip_address_is_set(address))
+			return false;
 		if (!strcmp(ip_address_text(address).text, text))
 			return true;
-	return false;
+	}
 }
 
 const char *serving_find_outsider(const struct store_view *view, json_t *answers, const Fl__Service *service, const char **held)

@@ -16,6 +16,8 @@ int service_spec_check_scale(const Fl__ServiceSpec *spec, struct error *problem)
 	const struct balancing options = service_balancing(spec);
 	const double cores = task->resources && task->resources->limits ? (double)task->resources->limits->nano_cpus / 1e9 : 0;
 	const bool has_ports = (endpoint && endpoint->n_ports) || *options.canary_of;
+	const bool is_dnsrr = endpoint && endpoint->mode == FL__ENDPOINT_SPEC__MODE__DNSRR;
+	const bool has_vip = task->n_networks && !is_dnsrr;
 	struct scale_rule rule;
 
 	for (size_t i = 0; task->container_spec && i < task->container_spec->n_labels; i++)
@@ -28,8 +30,7 @@ int service_spec_check_scale(const Fl__ServiceSpec *spec, struct error *problem)
 		return INVALID(": a service with servers has no tasks of its own; set it on a canary");
 	if (rule.targets[SCALE_CONNECTIONS] > 0 && !has_ports)
 		return INVALID(".target: open connections are counted only at published ports; publish one, or use rate or cpu");
-	if (rule.targets[SCALE_RATE] > 0 && !has_ports &&
-	    (!task->n_networks || (endpoint && endpoint->mode == FL__ENDPOINT_SPEC__MODE__DNSRR)))
+	if (rule.targets[SCALE_RATE] > 0 && !has_ports && !has_vip)
 		return INVALID(".target: rate is counted only at published ports and virtual IPs; add one, or use cpu");
 	if (options.max_connections && rule.targets[SCALE_CONNECTIONS] * (1 + SCALE_TOLERANCE) >= options.max_connections)
 		return INVALID(
