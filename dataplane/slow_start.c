@@ -9,12 +9,16 @@
 /* Of the service's servers, and then of its namespaces. NULL: that one takes no connections. */
 static uint16_t *weight_at(const struct dp_service *s, uint32_t i, uint64_t *key)
 {
-	struct director_server *server = i < s->server_count ? (struct director_server *)&s->servers[i] : NULL;
-	struct dp_backend *backend = server ? NULL : (struct dp_backend *)&s->backends[i - s->server_count];
+	struct dp_backend *backend;
 
-	*key = server ? ring_name(server, offsetof(struct director_server, tunnel_port_be)) : backend->address.s_addr;
-	if (server)
+	if (i < s->server_count) {
+		struct director_server *server = (struct director_server *)&s->servers[i];
+
+		*key = ring_name(server, offsetof(struct director_server, tunnel_port_be));
 		return server->state == LB_SERVER_ACTIVE && server->weight ? &server->weight : NULL;
+	}
+	backend = (struct dp_backend *)&s->backends[i - s->server_count];
+	*key = backend->address.s_addr;
 	return dp_backend_serves(backend) ? &backend->weight : NULL;
 }
 
@@ -27,18 +31,24 @@ static void ramp_service(struct ramps *ramps, struct dp_service *s, struct dp_pl
 	uint64_t key;
 
 	ramps_enter(ramps, ring_name(s->name, strlen(s->name)), s->balancing.slow_start_s);
-	for (uint32_t i = 0; steps && i < count; i++) {
-		if (!(weight = weight_at(s, i, &key)))
+	if (!steps)
+		return;
+	for (uint32_t i = 0; i < count; i++) {
+		weight = weight_at(s, i, &key);
+		if (!weight)
 			continue;
 		steps[i] = ramps_step(ramps, key);
 		has_cold |= steps[i] < RAMP_STEPS;
-		heaviest = *weight > heaviest ? *weight : heaviest;
+		if (*weight > heaviest)
+			heaviest = *weight;
 	}
 	if (!has_cold)
 		return;
-	for (uint32_t i = 0; i < count; i++)
-		if ((weight = weight_at(s, i, &key)))
+	for (uint32_t i = 0; i < count; i++) {
+		weight = weight_at(s, i, &key);
+		if (weight)
 			*weight = ramp_weight(*weight, steps[i], heaviest, s->balancing.scheduler);
+	}
 	s->balancing.scheduler = ramp_scheduler(s->balancing.scheduler);
 }
 

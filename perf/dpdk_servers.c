@@ -45,8 +45,21 @@ static int add_service(struct lb_tables *l, struct tables *writer, uint16_t numb
 		    .addr_be = htonl(SERVERS + i), .weight = 1, .forward = forward, .state = LB_SERVER_ACTIVE};
 	pool = director_set_service(
 	    &l->director, &(struct director_service){.name = number, .servers = servers, .server_count = SERVER_COUNT}, route, l);
+	if (pool < 0)
+		return pool;
 	service.pool = (uint16_t)pool;
-	return pool < 0 ? pool : tables_set_service(writer, &service, NULL);
+	return tables_set_service(writer, &service, NULL);
+}
+
+static int route_clients(struct forwarder *f)
+{
+	for (uint32_t i = 0; i < SERVERS_CLIENTS; i++) {
+		const int err = next_hops_set(f->next_hops, htonl(CLIENTS + i), &to_router);
+
+		if (err)
+			return err;
+	}
+	return 0;
 }
 
 int servers_open_forwarder(struct forwarder *f, uint32_t own, uint32_t flows)
@@ -67,16 +80,24 @@ int servers_open_forwarder(struct forwarder *f, uint32_t own, uint32_t flows)
 	f->env.tables = &l;
 	f->env.director_counters = &counters;
 	f->next_hops = next_hops_open(2 * SERVERS_CLIENTS);
-	err = f->next_hops ? lb_tables_alloc(&l) : -ENOMEM;
-	for (uint32_t i = 0; i < SERVERS_CLIENTS && !err; i++)
-		err = next_hops_set(f->next_hops, htonl(CLIENTS + i), &to_router);
-	return err
-		   ?: lb_director_tables_alloc(&l.director)
-		   ?: tables_open(&l, no_grace, NULL, &writer)
-		   ?: tables_set_config(writer, &config)
-		   ?: director_set_config(&l.director, &director)
-		   ?: add_service(&l, writer, SERVERS_FULLNAT_PORT, LB_FORWARD_FULLNAT)
-		   ?: add_service(&l, writer, SERVERS_IPIP_PORT, LB_FORWARD_IPIP);
+	if (!f->next_hops)
+		return -ENOMEM;
+	err = lb_tables_alloc(&l);
+	if (!err)
+		err = route_clients(f);
+	if (!err)
+		err = lb_director_tables_alloc(&l.director);
+	if (!err)
+		err = tables_open(&l, no_grace, NULL, &writer);
+	if (!err)
+		err = tables_set_config(writer, &config);
+	if (!err)
+		err = director_set_config(&l.director, &director);
+	if (!err)
+		err = add_service(&l, writer, SERVERS_FULLNAT_PORT, LB_FORWARD_FULLNAT);
+	if (!err)
+		err = add_service(&l, writer, SERVERS_IPIP_PORT, LB_FORWARD_IPIP);
+	return err;
 }
 
 static struct fairlead_address address_of(uint32_t number)
@@ -117,11 +138,17 @@ int servers_open_library(struct fairlead_worker **worker, uint32_t own, uint32_t
 						 .mac = {2, 0, 0, 0, 0, 3},
 						 .mtu = MTU};
 	struct fairlead *lb;
+	int err = fairlead_open(&options, &lb);
 
-	return fairlead_open(&options, &lb)
-		   ?: fairlead_next_hop_set(lb, &all, to_router.dst)
-		   ?: stage_service(lb, "fullnat", SERVERS_FULLNAT_PORT, FAIRLEAD_FORWARD_FULLNAT)
-		   ?: stage_service(lb, "ipip", SERVERS_IPIP_PORT, FAIRLEAD_FORWARD_IPIP)
-		   ?: fairlead_commit(lb)
-		   ?: fairlead_worker_open(lb, worker);
+	if (!err)
+		err = fairlead_next_hop_set(lb, &all, to_router.dst);
+	if (!err)
+		err = stage_service(lb, "fullnat", SERVERS_FULLNAT_PORT, FAIRLEAD_FORWARD_FULLNAT);
+	if (!err)
+		err = stage_service(lb, "ipip", SERVERS_IPIP_PORT, FAIRLEAD_FORWARD_IPIP);
+	if (!err)
+		err = fairlead_commit(lb);
+	if (!err)
+		err = fairlead_worker_open(lb, worker);
+	return err;
 }

@@ -38,14 +38,17 @@ static int put_program(const struct bpf_map *calls, uint32_t slot, int program)
 static int load_tc(struct packet_bed *bed)
 {
 	struct fl_tc *tc = bed->tc = fl_tc__open();
+	int err;
 
 	if (!tc)
 		return -errno;
 	tc->rodata->fl_directs = true;
 	if (!packet_bed_wants(bed, PACKET_UPLINK_SKB))
 		return 0;
-	return packet_bed_load_beside(bed, tc->obj, "fl_uplink_skb fl_direct_skb")
-		   ?: put_program(tc->maps.fl_stages, FL_STAGE_DIRECTOR, bpf_program__fd(tc->progs.fl_direct_skb));
+	err = packet_bed_load_beside(bed, tc->obj, "fl_uplink_skb fl_direct_skb");
+	if (err)
+		return err;
+	return put_program(tc->maps.fl_stages, FL_STAGE_DIRECTOR, bpf_program__fd(tc->progs.fl_direct_skb));
 }
 
 static int load_ipv6(struct packet_bed *bed)
@@ -57,17 +60,25 @@ static int load_ipv6(struct packet_bed *bed)
 
 	if (!x)
 		return -errno;
-	err = sizes_prepare(x->obj, NULL, &sizes, FOR_SERVERS6)
-		  ?: packet_bed_load_beside(bed, x->obj, runs ? "fl_direct6" : "")
-		  ?: xdp_maps_adopt(&bed->director, x->obj, FOR_SERVERS6);
-	return err || !runs ? err : put_program(bed->xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, bpf_program__fd(x->progs.fl_direct6));
+	err = sizes_prepare(x->obj, NULL, &sizes, FOR_SERVERS6);
+	if (!err)
+		err = packet_bed_load_beside(bed, x->obj, runs ? "fl_direct6" : "");
+	if (!err)
+		err = xdp_maps_adopt(&bed->director, x->obj, FOR_SERVERS6);
+	if (!err && runs)
+		err = put_program(bed->xdp->maps.fl_ipv6_xdp, FL_IPV6_DIRECTOR, bpf_program__fd(x->progs.fl_direct6));
+	return err;
 }
 
 int packet_director_open(struct packet_bed *bed)
 {
 	const struct packet_array tuples = {bed->floors->maps.floors_tuples, (void **)&bed->tuples, NULL};
-	const int err = load_tc(bed) ?: load_ipv6(bed) ?: packet_bed_map(bed, &tuples, 1);
+	int err = load_tc(bed);
 
+	if (!err)
+		err = load_ipv6(bed);
+	if (!err)
+		err = packet_bed_map(bed, &tuples, 1);
 	if (err)
 		return err;
 	bed->programs[PACKET_UPLINK_SKB] = bpf_program__fd(bed->tc->progs.fl_uplink_skb);
@@ -174,8 +185,29 @@ static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
 	if (number == PACKET_WLC_PORT)
 		pool.balancing.scheduler = BALANCING_WLC;
 	id = director_set_service(&bed->director.tables.director, &pool, route_server, bed);
+	if (id < 0)
+		return id;
 	service.pool = (uint16_t)id;
-	return id < 0 ? id : tables_set_service(bed->tables, &service, NULL);
+	return tables_set_service(bed->tables, &service, NULL);
+}
+
+static int add_services(struct packet_bed *bed)
+{
+	int err;
+
+	for (uint8_t forward = 0; forward <= LB_FORWARD_GUE; forward++) {
+		if (forward == LB_FORWARD_LOCAL)
+			continue;
+		err = add_service(bed, PACKET_FORWARD_PORT + forward, forward);
+		if (err)
+			return err;
+	}
+	for (uint16_t port = PACKET_WLC_PORT; port <= PACKET_IPV6_PORT; port++) {
+		err = add_service(bed, port, LB_FORWARD_FULLNAT);
+		if (err)
+			return err;
+	}
+	return 0;
 }
 
 int packet_director_fill(struct packet_bed *bed)
@@ -191,11 +223,8 @@ int packet_director_fill(struct packet_bed *bed)
 		err = tables_set_config(bed->tables, &config);
 	if (!err)
 		err = director_set_config(&bed->director.tables.director, &director);
-	for (uint8_t forward = 0; forward <= LB_FORWARD_GUE && !err; forward++)
-		if (forward != LB_FORWARD_LOCAL)
-			err = add_service(bed, PACKET_FORWARD_PORT + forward, forward);
-	for (uint16_t port = PACKET_WLC_PORT; port <= PACKET_IPV6_PORT && !err; port++)
-		err = add_service(bed, port, LB_FORWARD_FULLNAT);
+	if (!err)
+		err = add_services(bed);
 	return err;
 }
 
@@ -210,23 +239,31 @@ struct lane {
 	struct packet_run run;
 };
 
+static const struct bpf_program *driver_of(const struct fl_floors *f, const struct packet_stream *s)
+{
+	if (s->driven == PACKET_UPLINK_SKB)
+		return f->progs.floors_drive_skb;
+	if (s->driven == PACKET_UPLINK6)
+		return f->progs.floors_drive6;
+	return s->listed ? f->progs.floors_drive_listed : f->progs.floors_drive;
+}
+
 static void *run_lane(void *context)
 {
 	struct lane *lane = context;
 	const struct packet_stream *s = lane->stream;
 	struct fl_floors *f = lane->floors;
 	const bool skb = s->driven == PACKET_UPLINK_SKB;
-	const struct bpf_program *driver = skb                           ? f->progs.floors_drive_skb
-					   : s->driven == PACKET_UPLINK6 ? f->progs.floors_drive6
-					   : s->listed                   ? f->progs.floors_drive_listed
-									 : f->progs.floors_drive;
+	const struct bpf_program *driver = driver_of(f, s);
 	const int program =
 	    skb && s->program == PACKET_EMPTY ? bpf_program__fd(f->progs.floors_empty_skb) : lane->bed->programs[s->program];
 
 	f->bss->floors_plan = (struct floors_plan){.length = s->length, .mask = s->mask, .next = lane->next, .listed = s->listed};
 	memcpy(f->bss->floors_plan.block, s->frame, FLOORS_BLOCK6);
-	lane->err =
-	    harness_pin(lane->cpu) < 0 ? -EINVAL : put_program(skb ? f->maps.floors_target_skb : f->maps.floors_target, 0, program);
+	if (harness_pin(lane->cpu) < 0)
+		lane->err = -EINVAL;
+	else
+		lane->err = put_program(skb ? f->maps.floors_target_skb : f->maps.floors_target, 0, program);
 	__atomic_sub_fetch(lane->absent, 1, __ATOMIC_RELEASE);
 	while (__atomic_load_n(lane->absent, __ATOMIC_ACQUIRE))
 		sched_yield();

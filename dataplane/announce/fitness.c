@@ -16,7 +16,7 @@ struct condition {
 	struct survey_targets targets;
 };
 
-static uint32_t lacks_link(const struct lb_announced *entry)
+static bool lacks_link(const struct lb_announced *entry)
 {
 	return (entry->methods & LB_ANNOUNCE_ARP) && !entry->ifindex;
 }
@@ -40,7 +40,9 @@ static void add_family(struct condition *to, const struct family *a, uint64_t no
 		if ((entry->methods & (LB_ANNOUNCE_ARP | LB_ANNOUNCE_HOMED)) != LB_ANNOUNCE_ARP)
 			continue;
 		to->services.served += address->services.served;
-		to->services.unserved += address->services.unserved + lacks_link(entry);
+		to->services.unserved += address->services.unserved;
+		if (lacks_link(entry))
+			to->services.unserved++;
 		to->has_lost_link |= announce_is_within(address->dropped_ms, DROPPED_MS, now_ms);
 	}
 	to->has_lost_route |= a->had_default_route && !a->has_default_route;
@@ -78,7 +80,8 @@ static uint32_t count_larger_mtus(struct announcing_node node)
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < peers.count; i++)
-		count += peers.at[i].mtu > node.mtu;
+		if (peers.at[i].mtu > node.mtu)
+			count++;
 	return count;
 }
 
@@ -141,7 +144,9 @@ void fitness_add(const struct family *a, struct sync_fitness *fitness)
 	fitness->unserved += a->facts.handicap;
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		served += a->addresses[i].services.served;
-		fitness->unserved += a->addresses[i].services.unserved + lacks_link(&a->table->entries[i]);
+		fitness->unserved += a->addresses[i].services.unserved;
+		if (lacks_link(&a->table->entries[i]))
+			fitness->unserved++;
 		fitness->is_cut_off |= a->addresses[i].has_no_witness;
 	}
 	if (served && !a->facts.is_drained && !a->facts.is_waiting && !lb_read_once(&a->table->leaving_ms))

@@ -19,12 +19,18 @@ static struct offer offer_of(const struct announce_list *list, const struct dp_s
 	return offer;
 }
 
+static bool names_addresses(const struct balancing *options)
+{
+	return options->address_count || options->address6_count;
+}
+
 static bool is_published_at(const struct dp_mesh *mesh, const struct balancing *options, struct ip_address address)
 {
-	if (!options->address_count && !options->address6_count)
+	if (!names_addresses(options))
 		return balancing_families(options, mesh->families) & (ip_address_is6(address) ? BALANCING_IPV6 : BALANCING_IPV4);
-	return ip_address_is6(address) ? balancing_has_address6(options, &address.in6)
-				       : balancing_has_address(options, ip_address_to4(address).s_addr);
+	if (ip_address_is6(address))
+		return balancing_has_address6(options, &address.in6);
+	return balancing_has_address(options, ip_address_to4(address).s_addr);
 }
 
 /* A service counts at its IPv4 sources too, as it does on nodes of 9bc188d2. */
@@ -44,6 +50,30 @@ static bool has_nat(const struct dp_service *s)
 	return false;
 }
 
+static void collect_service(struct offers *to, struct pinned_announce pinned, const struct announce_list *list,
+			    const struct dp_service *s, bool is_dedicated[LB_ANNOUNCED_MAX])
+{
+	const bool named = names_addresses(&s->balancing);
+
+	for (struct offer offer = offer_of(list, s); offer.entry < (uint16_t)pinned.table->count; offer.entry++) {
+		const struct ip_address address = pinned_announce_address(pinned, offer.entry);
+
+		if (!pinned.table->entries[offer.entry].addr_be)
+			continue;
+		if (!is_published_at(&list->mesh, &s->balancing, address) && !has_source(s, address))
+			continue;
+		if (!to->is_tied)
+			to->is_tied = has_nat(s);
+		if (!named && is_dedicated[offer.entry])
+			continue;
+		if (named && (s->backend_count || s->server_count))
+			is_dedicated[offer.entry] = true;
+		if (to->at)
+			to->at[to->count] = offer;
+		to->count++;
+	}
+}
+
 /* Without to->at it only counts. A service for all addresses is offered only at those whose own services have no backend listed. */
 static void collect(struct offers *to, struct pinned_announce pinned, const struct announce_list *list)
 {
@@ -51,26 +81,12 @@ static void collect(struct offers *to, struct pinned_announce pinned, const stru
 	bool is_dedicated[LB_ANNOUNCED_MAX] = {0};
 
 	to->count = 0;
-	for (int named = 1; named >= 0; named--) {
-		for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-			struct offer offer;
-
-			if (named != (s->balancing.address_count || s->balancing.address6_count))
-				continue;
-			for (offer = offer_of(list, s); offer.entry < (uint16_t)pinned.table->count; offer.entry++) {
-				const struct ip_address address = pinned_announce_address(pinned, offer.entry);
-
-				if (!pinned.table->entries[offer.entry].addr_be ||
-				    (!is_published_at(mesh, &s->balancing, address) && !has_source(s, address)))
-					continue;
-				to->is_tied = to->is_tied || has_nat(s);
-				is_dedicated[offer.entry] |= named && (s->backend_count || s->server_count);
-				if (to->at)
-					to->at[to->count] = offer;
-				to->count += named || !is_dedicated[offer.entry];
-			}
-		}
-	}
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		if (names_addresses(&mesh->services[i].balancing))
+			collect_service(to, pinned, list, &mesh->services[i], is_dedicated);
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		if (!names_addresses(&mesh->services[i].balancing))
+			collect_service(to, pinned, list, &mesh->services[i], is_dedicated);
 }
 
 int offers_set(struct offers *offers, struct pinned_announce pinned, const struct announce_list *list)
@@ -94,8 +110,10 @@ void offers_count(const struct offers *offers, struct offer_count counts[LB_ANNO
 		const struct offer *o = &offers->at[i];
 		const bool serves = o->has_backend || (o->pool && offers->usable_pools[o->pool / 64] >> (o->pool % 64) & 1);
 
-		counts[o->entry].served += serves;
-		counts[o->entry].unserved += !serves;
+		if (serves)
+			counts[o->entry].served++;
+		else
+			counts[o->entry].unserved++;
 		counts[o->entry].keeps_route |= serves || o->keeps_route;
 	}
 }

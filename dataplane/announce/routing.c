@@ -31,14 +31,19 @@ static int add_route(struct family *a, uint32_t i, enum route_kind kind)
 static int set_route(struct family *a, uint32_t i, enum route_kind kind, bool wanted, bool repair)
 {
 	struct lb_announced *entry = &a->table->entries[i];
-	int err;
+	const bool is_recorded = entry->routes & kind;
+	int err = 0;
 
-	if (wanted == ((entry->routes & kind) != 0) && !(wanted && repair))
-		return 0;
-	entry->routes |= (uint8_t)kind;
-	err = wanted ? add_route(a, i, kind) : routes_delete(pinned_announce_address(a->pinned, i), kind);
-	if (wanted == (err != 0))
-		entry->routes &= (uint8_t)~kind;
+	if (wanted && (repair || !is_recorded)) {
+		entry->routes |= (uint8_t)kind;
+		err = add_route(a, i, kind);
+		if (err)
+			entry->routes &= (uint8_t)~kind;
+	} else if (!wanted && is_recorded) {
+		err = routes_delete(pinned_announce_address(a->pinned, i), kind);
+		if (!err)
+			entry->routes &= (uint8_t)~kind;
+	}
 	return err;
 }
 
@@ -52,11 +57,14 @@ int announce_routing_follow(struct family *a, uint32_t i, bool forwards, bool re
 	const bool has_other_way = !is_same_way(address->held_route, way_of(a, i));
 	const int held_error = set_route(a, i, ROUTE_HELD, is_held, repairs || has_other_way);
 	const bool needs_cutter = is_routed || held_error == -EOPNOTSUPP;
-	const int inward_error = set_route(a, i, ROUTE_INWARD, a->pinned.ipv6 ? is_routed && forwards : needs_cutter, repairs);
+	const bool is_inward = a->pinned.ipv6 ? is_routed && forwards : needs_cutter;
+	const int inward_error = set_route(a, i, ROUTE_INWARD, is_inward, repairs);
 	const int exported_error = set_route(a, i, ROUTE_EXPORTED, is_routed && address->exports, repairs);
 
 	a->lacks_held_routes |= held_error == -EOPNOTSUPP;
-	return inward_error ?: exported_error ?: held_error;
+	if (inward_error)
+		return inward_error;
+	return exported_error ?: held_error;
 }
 
 void announce_routing_remove(struct pinned_announce pinned, uint32_t i)

@@ -61,8 +61,9 @@ void survey_send(struct survey *survey, const struct survey_targets *targets)
 {
 	if (!targets->count || survey->rounds == ROUNDS_MAX)
 		return;
-	if (!survey->rounds++)
+	if (!survey->rounds)
 		begin(survey, targets);
+	survey->rounds++;
 	for (uint32_t i = 0; i < survey->targets.count; i++) {
 		const uint32_t share = survey->unanswered[i] ? 0 : PINGS_A_ROUND / survey->targets.count;
 

@@ -17,23 +17,42 @@ static uint64_t sum_of(const uint8_t *bytes, size_t size)
 	return sum;
 }
 
+static void write_ipv4(uint8_t *ip, const struct inject_packet *p, uint8_t protocol, uint16_t l4_length)
+{
+	ip[0] = LB_IP_PLAIN;
+	ip[LB_IP_PROTO] = protocol;
+	ip[LB_IP_TTL] = p->ttl ?: TTL_DEFAULT;
+	lb_store16(ip + LB_IP_TOTAL, htons((uint16_t)(LB_IP_MIN + l4_length)));
+	lb_store32(ip + LB_IP_SADDR, p->from.in6.s6_addr32[3]);
+	lb_store32(ip + LB_IP_DADDR, p->to.in6.s6_addr32[3]);
+	lb_store16(ip + LB_IP_CHECK, (uint16_t)~lb_fold(sum_of(ip, LB_IP_MIN)));
+}
+
+static void write_ipv6(uint8_t *ip, const struct inject_packet *p, uint8_t protocol, uint16_t l4_length)
+{
+	ip[0] = 6 << 4;
+	ip[LB_IP6_NEXT] = protocol;
+	ip[LB_IP6_HOPS] = p->ttl ?: TTL_DEFAULT;
+	lb_store16(ip + LB_IP6_PAYLOAD, htons(l4_length));
+	memcpy(ip + LB_IP6_SADDR, &p->from.in6, sizeof(p->from.in6));
+	memcpy(ip + LB_IP6_DADDR, &p->to.in6, sizeof(p->to.in6));
+}
+
 /* Into zeros. Returns the packet's length. */
 static size_t write_packet(uint8_t *ip, const struct inject_packet *p)
 {
 	const bool ipv6 = ip_address_is6(p->to);
-	const size_t header = ipv6 ? LB_IP6_LEN : LB_IP_MIN, size = ipv6 ? sizeof(struct in6_addr) : sizeof(struct in_addr);
+	const size_t header = ipv6 ? LB_IP6_LEN : LB_IP_MIN;
+	const size_t addresses = ipv6 ? LB_IP6_SADDR : LB_IP_SADDR; /* they end the header, so one sum covers them and the rest */
 	const uint16_t length = (uint16_t)((p->tcp_flags ? LB_TCP_MIN : LB_UDP_LEN) + p->payload_size);
 	const uint8_t protocol = p->tcp_flags ? IPPROTO_TCP : IPPROTO_UDP;
-	uint8_t *l4 = ip + header, *addresses = l4 - 2 * size;
+	uint8_t *l4 = ip + header;
+	uint16_t checksum;
 
-	ip[0] = ipv6 ? 6 << 4 : LB_IP_PLAIN;
-	ip[ipv6 ? LB_IP6_NEXT : LB_IP_PROTO] = protocol;
-	ip[ipv6 ? LB_IP6_HOPS : LB_IP_TTL] = p->ttl ?: TTL_DEFAULT;
-	lb_store16(ip + (ipv6 ? LB_IP6_PAYLOAD : LB_IP_TOTAL), htons((uint16_t)(length + (ipv6 ? 0 : header))));
-	memcpy(addresses, p->from.in6.s6_addr + sizeof(p->from) - size, size);
-	memcpy(addresses + size, p->to.in6.s6_addr + sizeof(p->to) - size, size);
-	if (!ipv6)
-		lb_store16(ip + LB_IP_CHECK, (uint16_t)~lb_fold(sum_of(ip, header)));
+	if (ipv6)
+		write_ipv6(ip, p, protocol, length);
+	else
+		write_ipv4(ip, p, protocol, length);
 	lb_store16(l4 + LB_L4_SPORT, htons(p->from_port));
 	lb_store16(l4 + LB_L4_DPORT, htons(p->to_port));
 	if (p->tcp_flags) {
@@ -46,29 +65,42 @@ static size_t write_packet(uint8_t *ip, const struct inject_packet *p)
 	}
 	if (p->payload_size)
 		memcpy(l4 + length - p->payload_size, p->payload, p->payload_size);
-	lb_store16(l4 + (p->tcp_flags ? LB_TCP_CHECK : LB_UDP_CHECK),
-		   (uint16_t)~lb_fold(sum_of(addresses, 2 * size + length) + htons(protocol) + htons(length)) ?: UINT16_MAX);
+	checksum = (uint16_t)~lb_fold(sum_of(ip + addresses, header - addresses + length) + htons(protocol) + htons(length));
+	if (!checksum) /* in UDP that would mean none */
+		checksum = UINT16_MAX;
+	lb_store16(l4 + (p->tcp_flags ? LB_TCP_CHECK : LB_UDP_CHECK), checksum);
 	return header + length;
 }
 
 /* With IPPROTO_RAW the kernel takes the next hop from the socket address, whatever the header says. That is dr. */
+static int open_socket(int family, const struct inject_way *way, uint8_t inner)
+{
+	const int flags = SOCK_NONBLOCK | SOCK_CLOEXEC;
+
+	if (way && way->forward == LB_FORWARD_GUE)
+		return socket(family, SOCK_DGRAM | flags, 0);
+	if (way && way->forward == LB_FORWARD_IPIP)
+		return socket(family, SOCK_RAW | flags, inner);
+	return socket(family, SOCK_RAW | flags, IPPROTO_RAW);
+}
+
 int inject_send(const struct inject_packet *packet, const struct inject_way *way)
 {
-	const bool is_gue = way && way->forward == LB_FORWARD_GUE, is_ipip = way && way->forward == LB_FORWARD_IPIP;
+	const bool is_gue = way && way->forward == LB_FORWARD_GUE;
 	const uint8_t inner = ip_address_is6(packet->to) ? IPPROTO_IPV6 : IPPROTO_IPIP;
 	uint8_t bytes[GUE_HEADER + LB_IP6_LEN + LB_TCP_MIN + INJECT_PAYLOAD_MAX] = {0, inner};
-	const size_t end = GUE_HEADER + write_packet(bytes + GUE_HEADER, packet), first = is_gue ? 0 : GUE_HEADER;
+	const size_t first = is_gue ? 0 : GUE_HEADER;
+	const size_t end = GUE_HEADER + write_packet(bytes + GUE_HEADER, packet);
+	const struct ip_address next_hop = way ? way->server : packet->to;
 	struct sockaddr_storage to;
-	const socklen_t length = ip_address_socket(way ? way->server : packet->to, is_gue ? way->tunnel_port : 0, &to);
-	const int fd = socket(to.ss_family, (is_gue ? SOCK_DGRAM : SOCK_RAW) | SOCK_NONBLOCK | SOCK_CLOEXEC,
-			      is_gue    ? 0
-			      : is_ipip ? inner
-					: IPPROTO_RAW);
-	int err;
+	const socklen_t length = ip_address_socket(next_hop, is_gue ? way->tunnel_port : 0, &to);
+	const int fd = open_socket(to.ss_family, way, inner);
+	int err = 0;
 
 	if (fd < 0)
 		return -errno;
-	err = way ? source_bind(fd, way->source, false) : 0;
+	if (way)
+		err = source_bind(fd, way->source, false);
 	if (!err && sendto(fd, bytes + first, end - first, 0, (const struct sockaddr *)&to, length) < 0)
 		err = -errno;
 	close(fd);

@@ -21,9 +21,12 @@ static inline int source_bind(int fd, struct ip_address source, bool is_for_full
 	if (!ip_address_is_set(source))
 		return 0;
 	length = ip_address_socket(source, (uint16_t)(SOURCE_PORT_FIRST + arc4random_uniform(SOURCE_PORTS)), &own);
-	if (is_for_fullnat && !setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)) &&
-	    !bind(fd, (const struct sockaddr *)&own, length))
-		return 0;
+	if (is_for_fullnat) {
+		const int err = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+
+		if (!err && !bind(fd, (const struct sockaddr *)&own, length))
+			return 0;
+	}
 	ip_address_socket(source, 0, &own);
 	return bind(fd, (const struct sockaddr *)&own, length) ? -errno : 0;
 }
@@ -39,12 +42,16 @@ static inline struct ip_address source_towards(struct ip_address address)
 	} at;
 	socklen_t length = ip_address_socket(address, 1, &at.storage);
 	const int fd = socket(at.any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-	const bool found = fd >= 0 && !connect(fd, &at.any, length) && !getsockname(fd, &at.any, &length);
+	int err;
 
-	if (fd >= 0)
-		close(fd);
-	return !found                    ? (struct ip_address){0}
-	       : ip_address_is6(address) ? ip_address_of6(at.in6.sin6_addr)
-					 : ip_address_of4(at.in.sin_addr);
+	if (fd < 0)
+		return (struct ip_address){0};
+	err = connect(fd, &at.any, length);
+	if (!err)
+		err = getsockname(fd, &at.any, &length);
+	close(fd);
+	if (err)
+		return (struct ip_address){0};
+	return ip_address_is6(address) ? ip_address_of6(at.in6.sin6_addr) : ip_address_of4(at.in.sin_addr);
 }
 #endif

@@ -15,18 +15,20 @@ enum { VERSION = 1, CODE_SIZE = sizeof(uint64_t), ROOM_KEPT = 1 << 20, PROBE_MS 
 
 static void fail(struct channel *c, int error)
 {
-	c->error = c->error ?: error;
+	if (!c->error)
+		c->error = error;
 }
 
 /* Room for so many bytes behind the end, or NULL. */
 static char *reserve(struct channel *c, struct channel_buffer *b, size_t size)
 {
 	const size_t used = b->end - b->begin;
-	char *bytes;
+	char *bytes = NULL;
 
 	if (b->end + size <= b->room)
 		return b->bytes + b->end;
-	bytes = used + size <= CHANNEL_QUEUE_MAX ? malloc(2 * (used + size)) : NULL;
+	if (used + size <= CHANNEL_QUEUE_MAX)
+		bytes = malloc(2 * (used + size));
 	if (!bytes) {
 		fail(c, -ENOBUFS);
 		return NULL;
@@ -50,8 +52,10 @@ struct channel *channel_open(int fd, const struct channel_ends *ends)
 	setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
 	memcpy(c->greeting, MAGIC, sizeof(*c->greeting));
 	arc4random_buf(c->greeting + 2, 2 * sizeof(*c->greeting));
-	if (reserve(c, &c->out, sizeof(c->greeting)))
-		memcpy(c->out.bytes, c->greeting, c->out.end = sizeof(c->greeting));
+	if (reserve(c, &c->out, sizeof(c->greeting))) {
+		memcpy(c->out.bytes, c->greeting, sizeof(c->greeting));
+		c->out.end = sizeof(c->greeting);
+	}
 	return c;
 }
 
@@ -69,8 +73,11 @@ void channel_close(struct channel **c)
 void channel_send(struct channel *c, struct frame frame, const struct copy *copies)
 {
 	const size_t size = sizeof(frame) + frame.count * sizeof(*copies);
-	char *at = c->error ? NULL : reserve(c, &c->out, size + CODE_SIZE);
+	char *at;
 
+	if (c->error)
+		return;
+	at = reserve(c, &c->out, size + CODE_SIZE);
 	if (!at)
 		return;
 	frame.number = c->sent++;
@@ -96,13 +103,21 @@ void channel_probe_path(struct channel *c, uint64_t now_ms)
 	channel_send(c, frame, zeros);
 }
 
+static void send_queued(struct channel *c)
+{
+	const bool has_imports = c->ends.dials && c->received;
+	const ssize_t sent = send(c->fd, c->out.bytes + c->out.begin, channel_queued(c), MSG_NOSIGNAL);
+
+	if (sent >= 0)
+		c->out.begin += (size_t)sent;
+	else if (errno != EAGAIN && !has_imports) /* a peer's last copies may still be unread */
+		fail(c, -errno);
+}
+
 void channel_flush(struct channel *c)
 {
-	const ssize_t sent = channel_queued(c) ? send(c->fd, c->out.bytes + c->out.begin, channel_queued(c), MSG_NOSIGNAL) : 0;
-
-	if (sent < 0 && errno != EAGAIN && !(c->ends.dials && c->received)) /* a peer's last copies may still be unread */
-		fail(c, -errno);
-	c->out.begin += sent > 0 ? (size_t)sent : 0;
+	if (channel_queued(c))
+		send_queued(c);
 	if (channel_queued(c))
 		return;
 	c->out.begin = c->out.end = 0;
@@ -115,14 +130,24 @@ void channel_flush(struct channel *c)
 /* Reads no further, so that poll() tells whether another frame waits. */
 static bool fill(struct channel *c, size_t size)
 {
-	char *at = !c->error && c->in.end < size ? reserve(c, &c->in, size - c->in.end) : NULL;
-	const ssize_t got = at ? recv(c->fd, at, size - c->in.end, 0) : 0;
+	ssize_t got;
+	char *at;
 
+	if (c->error)
+		return false;
+	if (c->in.end >= size)
+		return true;
+	at = reserve(c, &c->in, size - c->in.end);
+	if (!at)
+		return false;
+	got = recv(c->fd, at, size - c->in.end, 0);
 	if (got > 0)
 		c->in.end += (size_t)got;
-	else if (at && (!got || errno != EAGAIN))
-		fail(c, got ? -errno : -ECONNRESET);
-	return !c->error && c->in.end >= size;
+	else if (!got)
+		fail(c, -ECONNRESET);
+	else if (errno != EAGAIN)
+		fail(c, -errno);
+	return c->in.end >= size;
 }
 
 /* A key is good for one direction of one connection between two certain nodes. */

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "dataplane/clock.h"
@@ -49,7 +50,9 @@ static void send_frame(struct sync_peers *all, struct sync_peer *p, struct frame
 {
 	struct channel *c = p->channels[frame.type >= FRAME_ACK ? SYNC_FROM : SYNC_TO];
 
-	if (!c || !c->received || (copies && !frame.count))
+	if (!c || !c->received)
+		return;
+	if (copies && !frame.count)
 		return;
 	frame.sent_ms = now_of(all);
 	channel_send(c, frame, copies);
@@ -94,7 +97,9 @@ static void scan(struct sync_peers *all)
 	FOR_EACH_PEER (all, p)
 		send_frame(all, p, (struct frame){.type = FRAME_SCANNED, .value = all->scan}, NULL);
 	rest_ms = (dp_clock_ns(CLOCK_THREAD_CPUTIME_ID) - began_ns) * SCAN_REST_FACTOR / 1000000;
-	all->scan_ms = now_of(all) + (rest_ms < SCAN_MIN_MS ? SCAN_MIN_MS : rest_ms < SCAN_MAX_MS ? rest_ms : SCAN_MAX_MS);
+	if (rest_ms < SCAN_MIN_MS)
+		rest_ms = SCAN_MIN_MS;
+	all->scan_ms = now_of(all) + MIN(rest_ms, SCAN_MAX_MS);
 	all->scanned_ms = dp_now_ms();
 }
 
@@ -108,13 +113,18 @@ static uint64_t next_scan_ms(const struct sync_peers *all)
 /* The queue stays short, so that the scans' copies do not wait behind the whole table. */
 static void send_table(struct sync_peers *all, struct sync_peer *p)
 {
-	const uint32_t origin = copies_origin(&all->copies, p->to_id), end = p->next_entry + FRAMES_AT_ONCE * FRAME_COPIES_MAX;
+	const uint32_t origin = copies_origin(&all->copies, p->to_id);
+	const uint32_t end = p->next_entry + FRAMES_AT_ONCE * FRAME_COPIES_MAX;
 	struct copy copies[FRAME_COPIES_MAX];
 	uint32_t count = 0;
 
 	send_batch(all);
-	while (count < FRAME_COPIES_MAX && p->next_entry < end && p->next_entry < copies_export_end(&all->copies))
-		count += copies_export(&all->copies, p->next_entry++, origin, &copies[count]);
+	while (count < FRAME_COPIES_MAX && p->next_entry < end && p->next_entry < copies_export_end(&all->copies)) {
+		const uint32_t entry = p->next_entry++;
+
+		if (copies_export(&all->copies, entry, origin, &copies[count]))
+			count++;
+	}
 	send_batch(all);
 	send_frame(all, p, (struct frame){.type = FRAME_COPIES, .count = count}, copies);
 	if (p->next_entry < copies_export_end(&all->copies))
@@ -134,8 +144,12 @@ static void import(struct sync_peers *all, struct sync_peer *p, const struct fra
 
 		if (result == COPY_TAKEN)
 			continue;
-		++*(result == COPY_FULL ? &status->full : &status->unknown);
-		p->renew_ms = p->renew_ms ?: now_of(all) + RENEW_MS;
+		if (result == COPY_FULL)
+			status->full++;
+		else
+			status->unknown++;
+		if (!p->renew_ms)
+			p->renew_ms = now_of(all) + RENEW_MS;
 	}
 }
 
@@ -209,7 +223,10 @@ static int open_socket(const struct sync_peers *all, uint16_t port)
 	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
 	setsockopt(fd, IPPROTO_IP, port ? IP_FREEBIND : IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on));
 	choose_congestion_control(fd);
-	if (!bind(fd, (struct sockaddr *)&own, size) && (!port || !listen(fd, SOMAXCONN)))
+	err = bind(fd, (struct sockaddr *)&own, size);
+	if (!err && port)
+		err = listen(fd, SOMAXCONN);
+	if (!err)
 		return fd;
 	err = -errno;
 	close(fd);
@@ -257,21 +274,44 @@ static bool accept_one(struct sync_peers *all)
 	return true;
 }
 
+static void accept_waiting(struct sync_peers *all)
+{
+	for (int i = 0; i < SYNC_FDS_MAX; i++)
+		if (!accept_one(all))
+			return;
+}
+
+static bool has_failed(const struct channel *c, uint64_t now_ms)
+{
+	const uint64_t timeout_ms = c->sent ? SILENCE_MS : CONNECT_MS;
+
+	return c->error || now_ms >= c->heard_ms + timeout_ms;
+}
+
+static enum dp_sync_state state_after_failure(const struct channel *c)
+{
+	if (c->error == -EBADMSG)
+		return DP_SYNC_WRONG_KEY;
+	if (c->error == -ECONNREFUSED)
+		return DP_SYNC_REFUSES;
+	if (c->error == -ECONNRESET && !c->sent) /* it has hung up without a greeting */
+		return DP_SYNC_REFUSES;
+	return DP_SYNC_UNREACHABLE;
+}
+
 static void drop_if_failed(struct sync_peers *all, struct sync_peer *p, int which)
 {
 	struct dp_sync_peer *status = status_of(all, p);
 	const struct channel *c = p->channels[which];
 
-	if (!c || (!c->error && now_of(all) < c->heard_ms + (c->sent ? SILENCE_MS : CONNECT_MS)))
+	if (!c || !has_failed(c, now_of(all)))
 		return;
-	all->status.rejected += c->error == -EBADMSG;
+	if (c->error == -EBADMSG)
+		all->status.rejected++;
 	if (which == SYNC_TO && (!c->error || c->error == -ENOBUFS))
 		status->slow += channel_queued(c) / sizeof(struct copy);
-	if (which == SYNC_FROM && c->error == -EBADMSG)
-		status->state = DP_SYNC_WRONG_KEY;
-	else if (which == SYNC_FROM)
-		status->state =
-		    c->error == -ECONNREFUSED || (c->error == -ECONNRESET && !c->sent) ? DP_SYNC_REFUSES : DP_SYNC_UNREACHABLE;
+	if (which == SYNC_FROM)
+		status->state = state_after_failure(c);
 	channel_close(&p->channels[which]);
 }
 
@@ -319,27 +359,39 @@ static void take_answer(struct sync_peers *all, struct sync_peer *p, const struc
 	}
 }
 
+static void take_frames(struct sync_peers *all, struct sync_peer *p, struct channel *c)
+{
+	if (is_held(all, c))
+		c->heard_ms = now_of(all);
+	for (int i = 0; i < FRAMES_AT_ONCE && !is_held(all, c); i++) {
+		const struct frame *frame = channel_receive(c);
+
+		if (!frame)
+			return;
+		take_frame(all, p, frame);
+	}
+}
+
 static void receive_copies(struct sync_peers *all, struct sync_peer *p)
 {
 	const bool renews = p->renew_ms && now_of(all) >= p->renew_ms && status_of(all, p)->state == DP_SYNC_CURRENT;
-	const struct frame *frame;
-	struct channel *c = p->channels[SYNC_FROM];
+	const struct channel *c = p->channels[SYNC_FROM];
+	const bool needs_channel = !c || (renews && c->received);
 
-	if (now_of(all) >= p->dial_ms && (!c || (renews && c->received)))
+	if (needs_channel && now_of(all) >= p->dial_ms)
 		dial(all, p);
-	c = p->channels[SYNC_FROM];
-	if (c && is_held(all, c))
-		c->heard_ms = now_of(all);
-	for (int i = 0; c && !is_held(all, c) && i < FRAMES_AT_ONCE && (frame = channel_receive(c)); i++)
-		take_frame(all, p, frame);
+	if (p->channels[SYNC_FROM])
+		take_frames(all, p, p->channels[SYNC_FROM]);
 	if (now_of(all) >= p->acked_ms + SCAN_MAX_MS)
 		acknowledge(all, p);
 }
 
 static void send_copies(struct sync_peers *all, struct sync_peer *p)
 {
-	const struct frame *frame = p->channels[SYNC_UNPROVEN] ? channel_receive(p->channels[SYNC_UNPROVEN]) : NULL;
+	const struct frame *frame = NULL;
 
+	if (p->channels[SYNC_UNPROVEN])
+		frame = channel_receive(p->channels[SYNC_UNPROVEN]);
 	if (frame) {
 		channel_close(&p->channels[SYNC_TO]);
 		p->channels[SYNC_TO] = p->channels[SYNC_UNPROVEN];
@@ -379,7 +431,8 @@ static void sum_up(struct sync_peers *all)
 			awaits = LB_AWAITS_BRIEFLY;
 	}
 	all->status.awaits_flows &= is_patient;
-	awaits = is_copying || all->status.awaits_flows ? LB_AWAITS_ALL_COPIES : awaits;
+	if (is_copying || all->status.awaits_flows)
+		awaits = LB_AWAITS_ALL_COPIES;
 	if (director->awaits != awaits)
 		LB_SET(director->awaits, awaits);
 }
@@ -479,8 +532,8 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 		all->listener = fork_close_add(open_socket(all, all->status.port));
 	if (now_of(all) >= next_scan_ms(all))
 		scan(all);
-	for (int i = 0; i < SYNC_FDS_MAX && all->listener >= 0 && accept_one(all);)
-		i++;
+	if (all->listener >= 0)
+		accept_waiting(all);
 	fds[count++] = (struct pollfd){all->listener, POLLIN, 0};
 	FOR_EACH_PEER (all, p) {
 		send_copies(all, p);
@@ -498,9 +551,10 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 			}
 			drop_if_failed(all, p, which);
 			c = p->channels[which];
-			writes = c && (channel_queued(c) || (which == SYNC_TO && p->next_entry != UINT32_MAX));
-			if (c && !is_held(all, c))
-				fds[count++] = (struct pollfd){c->fd, writes ? POLLIN | POLLOUT : POLLIN, 0};
+			if (!c || is_held(all, c))
+				continue;
+			writes = channel_queued(c) || (which == SYNC_TO && p->next_entry != UINT32_MAX);
+			fds[count++] = (struct pollfd){c->fd, writes ? POLLIN | POLLOUT : POLLIN, 0};
 		}
 	}
 	sum_up(all);

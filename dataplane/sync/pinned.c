@@ -36,10 +36,13 @@ static int open_notes(const char *path, uint32_t words)
 	struct bpf_map_info info = {0};
 	int fd = bpf_obj_get(path);
 
-	if (fd >= 0 && !bpf_obj_get_info_by_fd(fd, &info, &(uint32_t){sizeof(info)}) && info.max_entries == words)
-		return fd;
-	if (fd >= 0)
+	if (fd >= 0) {
+		const int err = bpf_obj_get_info_by_fd(fd, &info, &(uint32_t){sizeof(info)});
+
+		if (!err && info.max_entries == words)
+			return fd;
 		close(fd);
+	}
 	unlink(path);
 	fd = bpf_map_create(BPF_MAP_TYPE_ARRAY, "fl_" NOTES, sizeof(uint32_t), sizeof(uint64_t), words, &options);
 	if (fd >= 0)
@@ -71,7 +74,10 @@ int sync_notes_map(const char *pin_dir, struct copies *c)
 		notes->table_id = table_id;
 	}
 	err = copies_set_notes(c, notes);
-	sync_notes_unmap(err ? notes : old, err ? entries : old_entries);
+	if (err)
+		sync_notes_unmap(notes, entries);
+	else
+		sync_notes_unmap(old, old_entries);
 	return err;
 }
 

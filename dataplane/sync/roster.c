@@ -90,8 +90,9 @@ void sync_roster_follow(struct sync_peers *all, const struct dp_mesh *mesh)
 
 	memcpy(earlier.at, all->at, sizeof(earlier.at));
 	all->status.peer_count = 0;
-	for (uint32_t i = 0; mesh->sync_port && i < mesh->peer_count && i < PEERS_MAX; i++)
-		add_member(all, &earlier, mesh, i);
+	if (mesh->sync_port)
+		for (uint32_t i = 0; i < mesh->peer_count && i < PEERS_MAX; i++)
+			add_member(all, &earlier, mesh, i);
 	for (uint32_t old = 0; old < earlier.status.peer_count; old++) {
 		if (!is_member(mesh, earlier.status.peers[old].vtep_be) && all->status.peer_count < PEERS_MAX)
 			add_former_member(all, &earlier, old);

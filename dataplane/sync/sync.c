@@ -86,7 +86,13 @@ void sync_judge(struct sync *s, struct dp_successor successors[DP_SYNC_NODES_MAX
 
 static bool has_ended(struct sync *s)
 {
-	return s->ends_ms && (s->map_error || sync_peers_hand_over(&s->peers) || dp_now_ms() >= s->ends_ms);
+	if (!s->ends_ms)
+		return false;
+	if (s->map_error)
+		return true;
+	if (sync_peers_hand_over(&s->peers))
+		return true;
+	return dp_now_ms() >= s->ends_ms;
 }
 
 static void *run(void *context)
@@ -95,7 +101,8 @@ static void *run(void *context)
 
 	pthread_setname_np(pthread_self(), "sync");
 	sync_board_set_waker(s->peers.board, &s->to_thread);
-	for (lock(s); !has_ended(s); lock(s)) {
+	lock(s);
+	while (!has_ended(s)) {
 		struct pollfd fds[1 + SYNC_FDS_MAX] = {{s->to_thread, POLLIN, 0}};
 		const bool awaited = s->peers.status.awaits_flows, had_peer = has_peer(&s->peers.status);
 		int timeout_ms = -1;
@@ -106,10 +113,12 @@ static void *run(void *context)
 		if (s->has_news || awaited != s->peers.status.awaits_flows || had_peer != has_peer(&s->peers.status))
 			eventfd_write(s->to_driver, 1);
 		s->has_news = false;
-		timeout_ms = has_ended(s) ? 0 : timeout_ms;
+		if (has_ended(s))
+			timeout_ms = 0;
 		pthread_mutex_unlock(&s->lock);
 		if (poll(fds, 1 + count, timeout_ms) > 0 && fds[0].revents)
 			eventfd_read(s->to_thread, &(eventfd_t){0});
+		lock(s);
 	}
 	pthread_mutex_unlock(&s->lock);
 	sync_board_set_waker(s->peers.board, NULL);
@@ -125,6 +134,24 @@ void sync_hold_imports(struct sync *s, bool holds)
 	unlock_and_wake(s);
 }
 
+static int map_tables(struct sync *s)
+{
+	const int err = xdp_maps_open(&s->maps, s->pin_dir, XDP_MAPS_WRITE, NULL);
+
+	if (err)
+		return err;
+	if (!s->maps.tables.director.director)
+		return -ENOENT;
+	return sync_notes_map(s->pin_dir, &s->peers.copies);
+}
+
+static bool has_current_tables(const struct sync *s, const struct fl_sizes *sizes)
+{
+	if (s->map_error || sizes->generation != s->sizes.generation)
+		return false;
+	return pins_entries(s->pin_dir, XDP_MAP_CONNS6) == s->maps.entries[XDP_MAP_CONNS6];
+}
+
 void sync_follow_tables(struct sync *s)
 {
 	struct fl_sizes sizes = {0};
@@ -132,15 +159,12 @@ void sync_follow_tables(struct sync *s)
 	if (!s)
 		return;
 	(void)sizes_read(s->pin_dir, &sizes); /* tables without the record have their full size */
-	if (!s->map_error && sizes.generation == s->sizes.generation &&
-	    pins_entries(s->pin_dir, XDP_MAP_CONNS6) == s->maps.entries[XDP_MAP_CONNS6])
+	if (has_current_tables(s, &sizes))
 		return;
 	lock(s);
 	s->sizes = sizes;
 	xdp_maps_close(&s->maps);
-	s->map_error = xdp_maps_open(&s->maps, s->pin_dir, XDP_MAPS_WRITE, NULL)
-			   ?: s->maps.tables.director.director ? sync_notes_map(s->pin_dir, &s->peers.copies)
-							       : -ENOENT;
+	s->map_error = map_tables(s);
 	sync_peers_retry(&s->peers, true);
 	unlock_and_wake(s);
 }
@@ -222,6 +246,17 @@ bool sync_is_idle(const struct sync *s)
 	return s && s->logged.written_ms && !s->logged.peer_count;
 }
 
+static int start_thread(struct sync *s, int events)
+{
+	s->to_thread = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	s->to_driver = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (s->to_thread < 0)
+		return -EMFILE;
+	if (epoll_ctl(events, EPOLL_CTL_ADD, s->to_driver, &(struct epoll_event){.events = EPOLLIN | EPOLLET}))
+		return -EMFILE;
+	return aside_start_thread(&s->thread, run, s);
+}
+
 static int start(struct sync **out, struct sync_setup setup, const struct dp_mesh *mesh, bool awaits_flows)
 {
 	struct sync *s = calloc(1, sizeof(*s));
@@ -242,12 +277,7 @@ static int start(struct sync **out, struct sync_setup setup, const struct dp_mes
 	describe(&s->peers, mesh);
 	recall_counters(&s->peers.status, setup.pin_dir);
 	sync_peers_open(&s->peers);
-	s->to_thread = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	s->to_driver = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	err = s->to_thread < 0 ||
-		      epoll_ctl(setup.events, EPOLL_CTL_ADD, s->to_driver, &(struct epoll_event){.events = EPOLLIN | EPOLLET})
-		  ? -EMFILE
-		  : aside_start_thread(&s->thread, run, s);
+	err = start_thread(s, setup.events);
 	if (err)
 		release(s);
 	else
@@ -273,7 +303,6 @@ static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct
 {
 	const bool awaits_flows = !*sync || (*sync)->logged.awaits_flows;
 	uint64_t services_digest = mesh->via6_count;
-	int err;
 
 	if (*sync && !follow_peers(*sync, mesh)) {
 		stop(*sync, 0);
@@ -284,9 +313,12 @@ static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct
 		sync_unpin(setup.pin_dir);
 		return 0;
 	}
-	err = *sync ? 0 : start(sync, setup, mesh, awaits_flows);
-	if (err)
-		return error_set(error, err, "cannot start copying flows: %s", strerror(-err));
+	if (!*sync) {
+		const int err = start(sync, setup, mesh, awaits_flows);
+
+		if (err)
+			return error_set(error, err, "cannot start copying flows: %s", strerror(-err));
+	}
 	sync_follow_tables(*sync);
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		services_digest += ring_name(mesh->services[i].name, strlen(mesh->services[i].name));
@@ -315,7 +347,9 @@ static void log_changes(const struct dp_sync *was, const struct dp_sync *now)
 {
 	if (now->error && now->error != was->error)
 		dp_log("cannot copy flows at TCP port %u: %s; see `fairlead doctor`", now->port, strerror(-now->error));
-	for (uint32_t i = 0; i < now->peer_count && !now->awaits_flows; i++) {
+	if (now->awaits_flows)
+		return;
+	for (uint32_t i = 0; i < now->peer_count; i++) {
 		const struct dp_sync_peer *peer = &now->peers[i];
 		const struct dp_sync_peer *before = sync_roster_find(was, peer->vtep_be);
 
@@ -338,7 +372,9 @@ bool sync_work(struct sync *s, director_added *added, void *context)
 	eventfd_read(s->to_driver, &(eventfd_t){0});
 	lock(s);
 	status = s->peers.status;
-	status.error = s->map_error ?: s->peers.listener < 0 ? s->peers.listener : 0;
+	status.error = s->map_error;
+	if (!status.error && s->peers.listener < 0)
+		status.error = s->peers.listener;
 	memcpy(ids, s->added, sizeof(ids));
 	memset(s->added, 0, sizeof(ids));
 	pthread_mutex_unlock(&s->lock);

@@ -101,7 +101,9 @@ static void send_messages(const struct output *o, uint32_t term, uint16_t send)
 	}
 	lb_write_tag(frame, e->table, o->entry, term, e->now_ms);
 	emit(o, frame, sizeof(frame), send & SEND_BROADCAST ? 0 : holder_mac);
-	for (int i = 1; (send & SEND_BURST) && i < BURST_QUERIES; i++)
+	if (!(send & SEND_BURST))
+		return;
+	for (int i = 1; i < BURST_QUERIES; i++)
 		emit(o, frame, sizeof(frame), holder_mac);
 }
 
@@ -116,8 +118,9 @@ static void send_for_address(const struct output *o)
 		send_tagged(o, term, true);
 	if (announces && (a->send & SEND_TO_ROUTER) && router)
 		ask_witness(o, router, true);
-	for (uint32_t i = a->holder.telling; term && (a->send & SEND_TO_NEIGHBOURS) && i < a->holder.told; i++)
-		ask_neighbour(o, &a->link->neighbours[i], true);
+	if (term && (a->send & SEND_TO_NEIGHBOURS))
+		for (uint32_t i = a->holder.telling; i < a->holder.told; i++)
+			ask_neighbour(o, &a->link->neighbours[i], true);
 	if (a->send & SEND_PROBE)
 		send_tagged(o, term, false);
 	if (a->send & (SEND_BROADCAST | SEND_QUERY))

@@ -70,7 +70,9 @@ static void follow_term(struct election *e, struct lb_announced *entry)
 
 	/* After a split, the other holder gets a second to be heard. */
 	a->holder.recovered_ticks = term > current ? a->holder.recovered_ticks + 1 : 0;
-	if (!current || term == current || (term > current && a->holder.recovered_ticks < SECOND_TICKS))
+	if (!current || term == current)
+		return;
+	if (term > current && a->holder.recovered_ticks < SECOND_TICKS)
 		return;
 	__sync_val_compare_and_swap(&entry->term, current, term); /* the kernel may have yielded */
 	announce_anew(e, entry, 2 * URGENT_PAUSE_TICKS);
@@ -114,8 +116,9 @@ static void announce_if_due(struct election *e, const struct lb_announced *entry
 		a->send |= SEND_ANNOUNCEMENT | SEND_BROADCAST;
 	if (h->pause != URGENT_PAUSE_TICKS)
 		a->send |= SEND_TO_ROUTER;
-	if (h->announcements++ % 3) /* twice, because Linux ignores it for a second after an update */
+	if (h->announcements % 3) /* twice, because Linux ignores it for a second after an update */
 		a->send |= SEND_AS_REPLY;
+	h->announcements++;
 	h->announce_at = e->tick + h->pause;
 	h->pause = 2 * h->pause < PAUSE_TICKS_MAX ? 2 * h->pause : PAUSE_TICKS_MAX;
 }
@@ -190,7 +193,9 @@ static void beat(struct election *e, const struct lb_announced *entry)
 	struct election_address *a = ADDRESS_OF(e, entry);
 
 	probe(e, entry);
-	if (!e->ipv6 && !witness_is_busy(a->link) && tell_neighbours(e, a->link, 1))
+	if (e->ipv6 || witness_is_busy(a->link))
+		return;
+	if (tell_neighbours(e, a->link, 1))
 		a->send &= (uint16_t)~SEND_PROBE;
 }
 

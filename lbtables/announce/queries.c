@@ -136,10 +136,12 @@ static bool is_asked_for(const struct election *e, const struct lb_announced *en
 		return false;
 	FOR_EACH_ENTRY (e, other) {
 		const struct election_address *b = ADDRESS_OF(e, other);
+		const bool sends_the_same = b->send == a->send && b->query_flags == a->query_flags;
 
 		if (queries_have_same_holder(other, entry) && other->holder_ms > entry->holder_ms && hears_holder(e, other))
 			return false;
-		is_asked |= other < entry && b->send == a->send && b->query_flags == a->query_flags && are_alike(other, entry);
+		if (other < entry && sends_the_same && are_alike(other, entry))
+			is_asked = true;
 	}
 	return is_asked;
 }
@@ -154,7 +156,10 @@ void queries_merge(struct election *e)
 	FOR_EACH_ENTRY (e, entry) {
 		struct election_address *a = ADDRESS_OF(e, entry);
 
-		if ((a->send & SEND_BURST) && ++bursts > BURSTS_MAX)
+		if (!(a->send & SEND_BURST))
+			continue;
+		bursts++;
+		if (bursts > BURSTS_MAX)
 			a->send &= (uint16_t)~SEND_BURST;
 	}
 }

@@ -147,7 +147,8 @@ static bool awaits_ties(struct election *e, const struct lb_announced *entry, st
 		s->apart_ticks = 0;
 		return false;
 	}
-	return ++s->apart_ticks <= APART_TICKS;
+	s->apart_ticks++;
+	return s->apart_ticks <= APART_TICKS;
 }
 
 static uint32_t patience_ticks(const struct election *e, const struct lb_announced *entry, struct ties ties)
@@ -219,8 +220,9 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 		stop_outranking(s);
 		return false;
 	}
-	if (!s->outranking_ticks++)
+	if (!s->outranking_ticks)
 		s->outranked_ms = e->now_ms;
+	s->outranking_ticks++;
 	if (is_testing_link(entry, s))
 		witness_hurry(a->link, e->now_ms);
 	if (awaits_ties(e, entry, ties)) {
@@ -234,7 +236,8 @@ static bool relieves(struct election *e, const struct lb_announced *entry, struc
 	if (s->outranking_ticks <= patience_ticks(e, entry, ties))
 		return false;
 	e->is_competing = true;
-	if (!s->bidding_ticks++) /* a bid tells of the last tick's pings */
+	s->bidding_ticks++;
+	if (s->bidding_ticks == 1) /* a bid tells of the last tick's pings */
 		return false;
 	a->send |= SEND_BROADCAST;
 	a->query_flags |= LB_QUERY_BIDS;
@@ -320,8 +323,9 @@ static bool is_round_confirmed(const struct election *e, const struct lb_announc
 static bool is_arp_probe_due(const struct election *e, const struct lb_announced *entry)
 {
 	const struct election_address *a = ADDRESS_OF(e, entry);
+	const bool has_just_fallen_silent = a->standby.silent_ticks < ARP_PROBES && !is_vacant(e, entry);
 
-	if (a->standby.silent_ticks < ARP_PROBES && !is_vacant(e, entry) && witness_is_sound(a->link) && !witness_is_busy(a->link))
+	if (has_just_fallen_silent && witness_is_sound(a->link) && !witness_is_busy(a->link))
 		return true;
 	return a->standby.silent_ticks % ARP_PROBE_TICKS == 0;
 }

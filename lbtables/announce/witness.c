@@ -207,7 +207,8 @@ static void judge_probe(struct witness_link *link)
 	struct witness *w = link->probed;
 
 	if (link->has_answer) {
-		link->streak += link->streak < WITNESS_STREAK;
+		if (link->streak < WITNESS_STREAK)
+			link->streak++;
 		link->was_sound |= link->streak == WITNESS_STREAK;
 		return;
 	}
@@ -333,6 +334,7 @@ uint32_t witness_count_missing(const struct witness_link *link, uint64_t now_ms)
 	uint32_t count = 0;
 
 	for (uint32_t i = 0; i < WITNESS_NODES_MAX && link->nodes[i].mac; i++)
-		count += announce_is_within(link->nodes[i].missed_ms, NODE_MS, now_ms);
+		if (announce_is_within(link->nodes[i].missed_ms, NODE_MS, now_ms))
+			count++;
 	return count;
 }

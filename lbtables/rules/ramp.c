@@ -13,7 +13,9 @@ static int compare_keys(const void *a, const void *b)
 
 static const struct ramp *find(const struct ramp_list *list, uint64_t key)
 {
-	return list->count ? bsearch(&(struct ramp){.key = key}, list->at, list->count, sizeof(*list->at), compare_keys) : NULL;
+	if (!list->count)
+		return NULL;
+	return bsearch(&(struct ramp){.key = key}, list->at, list->count, sizeof(*list->at), compare_keys);
 }
 
 /* Without memory a ramp begins again. */
@@ -46,13 +48,18 @@ uint32_t ramps_step(struct ramps *r, uint64_t backend)
 
 	if (!r->duration_ms)
 		return RAMP_STEPS;
-	ramp.since_ms = known ? known->since_ms : r->knows_service ? r->now_ms : 0;
+	if (known)
+		ramp.since_ms = known->since_ms;
+	else if (r->knows_service)
+		ramp.since_ms = r->now_ms;
 	if (r->now_ms - ramp.since_ms >= r->duration_ms)
 		ramp.since_ms = 0;
 	remember(&r->next, ramp);
 	if (!ramp.since_ms)
 		return RAMP_STEPS;
-	step = (r->now_ms - ramp.since_ms) * RAMP_STEPS / r->duration_ms ?: 1;
+	step = (r->now_ms - ramp.since_ms) * RAMP_STEPS / r->duration_ms;
+	if (!step)
+		step = 1;
 	due_ms = ramp.since_ms + (step + 1) * r->duration_ms / RAMP_STEPS;
 	if (!r->due_ms || due_ms < r->due_ms)
 		r->due_ms = due_ms;
@@ -81,7 +88,13 @@ uint8_t ramp_scheduler(uint8_t scheduler)
 
 uint16_t ramp_weight(uint32_t weight, uint32_t step, uint32_t heaviest, uint8_t scheduler)
 {
-	if (!weight || ring_ignores_weights(scheduler))
-		return weight ? (uint16_t)step : 0;
-	return (uint16_t)(weight * step / (heaviest > UINT16_MAX / RAMP_STEPS ? RAMP_STEPS : 1) ?: 1);
+	uint32_t ramped = weight * step;
+
+	if (!weight)
+		return 0;
+	if (ring_ignores_weights(scheduler))
+		return (uint16_t)step;
+	if (heaviest > UINT16_MAX / RAMP_STEPS)
+		ramped /= RAMP_STEPS;
+	return (uint16_t)(ramped ?: 1);
 }

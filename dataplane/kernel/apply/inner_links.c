@@ -44,15 +44,22 @@ static bool is_software(const struct uplink *link)
 /* FL_INNER_*; 0: it is no inner link. */
 static uint8_t families_of(const struct dataplane *dp, uint32_t ifindex)
 {
+	uint8_t families = 0;
 	struct uplink link;
 
 	if (!dp->servers.has_peers || !interfaces_have(&dp->listed, ifindex))
 		return 0;
-	if (!announcer_routes_from(dp->announcer, ifindex) || uplink_read_by_index(ifindex, &link))
+	if (!announcer_routes_from(dp->announcer, ifindex))
+		return 0;
+	if (uplink_read_by_index(ifindex, &link))
 		return 0;
 	if (!is_software(&link))
 		return 0;
-	return (forwards("ipv4", link.name) ? FL_INNER_IPV4 : 0) | (forwards("ipv6", "all") ? FL_INNER_IPV6 : 0);
+	if (forwards("ipv4", link.name))
+		families |= FL_INNER_IPV4;
+	if (forwards("ipv6", "all"))
+		families |= FL_INNER_IPV6;
+	return families;
 }
 
 /* The map outlives the daemon, so it may have interfaces that this one has never seen. */
@@ -61,8 +68,12 @@ static void remove_others(const struct dataplane *dp, int map)
 	uint32_t keys[FL_INNER_LINKS_MAX];
 	uint32_t count = 0;
 
-	while (count < FL_INNER_LINKS_MAX && !bpf_map_get_next_key(map, count ? &keys[count - 1] : NULL, &keys[count]))
-		count++;
+	for (; count < FL_INNER_LINKS_MAX; count++) {
+		const uint32_t *previous = count ? &keys[count - 1] : NULL;
+
+		if (bpf_map_get_next_key(map, previous, &keys[count]))
+			break;
+	}
 	for (uint32_t i = 0; i < count; i++)
 		if (!families_of(dp, keys[i]))
 			bpf_map_delete_elem(map, &keys[i]);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "dataplane/clock.h"
 #include "dataplane/kernel/xdp.h"
@@ -18,16 +19,20 @@ enum {
 
 static void set_bit(uint64_t *bits, uint32_t index, bool value)
 {
-	bits[index / 64] = (bits[index / 64] & ~(1ULL << index % 64)) | (uint64_t)value << index % 64;
+	if (value)
+		bits[index / 64] |= 1ULL << index % 64;
+	else
+		bits[index / 64] &= ~(1ULL << index % 64);
 }
 
 /* fullnat's source address of this index; not set: there are no more. */
 static struct ip_address named_source(const struct lb_director_tables *t, const struct lb_server *s, uint32_t index)
 {
-	if (s->forward == LB_FORWARD_FULLNAT && !lb_server_is_ipv6(s) && index < t->pools[s->pool].source_count)
+	if (s->forward != LB_FORWARD_FULLNAT)
+		return (struct ip_address){0};
+	if (!lb_server_is_ipv6(s) && index < t->pools[s->pool].source_count)
 		return ip_address_of4((struct in_addr){t->pools[s->pool].sources_be[index]});
-	if (s->forward == LB_FORWARD_FULLNAT && lb_server_is_ipv6(s) && t->ipv6.pools &&
-	    index < t->ipv6.pools[s->pool].source_count)
+	if (lb_server_is_ipv6(s) && t->ipv6.pools && index < t->ipv6.pools[s->pool].source_count)
 		return ip_address_of6(address6_unpack(t->ipv6.pools[s->pool].sources[index]));
 	return (struct ip_address){0};
 }
@@ -39,12 +44,13 @@ static int find_route(struct dataplane *dp, const struct lb_server *s, struct ip
 	const struct ip_address named = named_source(&dp->maps.tables.director, s, 0);
 	const bool by_source = dp->routing.rules & LB_ROUTING_SOURCE;
 	const int err = neighbours_route(dp->neighbours, to, (struct ip_address){0}, found);
-	const struct ip_address own =
-	    ip_address_is_set(found->source) ? dp_substitute(r->substitutes, r->substitute_count, found->source) : named;
-	int second = by_source && s->forward != LB_FORWARD_DR
-			 ? neighbours_route(dp->neighbours, to, ip_address_is_set(named) ? named : own, found)
-			 : err;
+	struct ip_address own = named;
+	int second = err;
 
+	if (ip_address_is_set(found->source))
+		own = dp_substitute(r->substitutes, r->substitute_count, found->source);
+	if (by_source && s->forward != LB_FORWARD_DR)
+		second = neighbours_route(dp->neighbours, to, ip_address_is_set(named) ? named : own, found);
 	if (second == -ENETUNREACH && !err && ip_address_is_set(named)) /* the kernel routes from no floating address */
 		second = neighbours_route(dp->neighbours, to, own, found);
 	found->source = own;
@@ -55,18 +61,21 @@ static int find_route(struct dataplane *dp, const struct lb_server *s, struct ip
 static bool depends_on_packet(struct dataplane *dp, const struct lb_server *s, struct ip_address to,
 			      const struct neighbours_route *found)
 {
-	struct neighbours_route other;
-	struct ip_address source;
-
 	if (s->forward == LB_FORWARD_DR || !dp->routing.rules)
 		return false;
 	if (s->forward == LB_FORWARD_NAT || (dp->routing.rules & LB_ROUTING_PORTS))
 		return true;
-	for (uint32_t i = 1; ip_address_is_set(source = named_source(&dp->maps.tables.director, s, i)); i++)
-		if (neighbours_route(dp->neighbours, to, source, &other) || other.ifindex != found->ifindex ||
-		    other.mtu != found->mtu || !ip_address_equals(other.gateway, found->gateway))
+	for (uint32_t i = 1;; i++) {
+		const struct ip_address source = named_source(&dp->maps.tables.director, s, i);
+		struct neighbours_route other;
+
+		if (!ip_address_is_set(source))
+			return false;
+		if (neighbours_route(dp->neighbours, to, source, &other))
 			return true;
-	return false;
+		if (other.ifindex != found->ifindex || other.mtu != found->mtu || !ip_address_equals(other.gateway, found->gateway))
+			return true;
+	}
 }
 
 /* NULL: the interface has gone meanwhile. */
@@ -98,14 +107,16 @@ static struct server_hop *find_hop(struct dataplane *dp, uint32_t ifindex, struc
 static uint32_t mtu_of(struct server_hop *hop, const struct neighbours_route *found, bool ipv6)
 {
 	char name[sizeof("ipv6/conf//mtu") + IF_NAMESIZE];
-	uint32_t mtu;
 
 	if (ipv6 && !hop->mtu6) {
 		snprintf(name, sizeof(name), "ipv6/conf/%s/mtu", hop->link.name);
 		hop->mtu6 = (uint32_t)sysctls_read(name);
 	}
-	mtu = found->mtu ?: ipv6 ? hop->mtu6 : UINT32_MAX;
-	return mtu < hop->link.mtu ? mtu : hop->link.mtu;
+	if (found->mtu)
+		return MIN(found->mtu, hop->link.mtu);
+	if (ipv6)
+		return MIN(hop->mtu6, hop->link.mtu);
+	return hop->link.mtu;
 }
 
 /* What only the table's entry tells: all next hops, and the subnet. */
@@ -116,7 +127,9 @@ static void follow_entry(struct dataplane *dp, const struct lb_server *s, struct
 	struct neighbours_route entry;
 
 	routing_note_links(dp, found);
-	if ((!least && s->forward != LB_FORWARD_NAT) || neighbours_match(dp->neighbours, to, found->source, &entry))
+	if (!least && s->forward != LB_FORWARD_NAT)
+		return;
+	if (neighbours_match(dp->neighbours, to, found->source, &entry))
 		return;
 	routing_note_links(dp, &entry);
 	route->asks |= entry.path_count > 1 && (dp->maps.tables.director.director->routing & LB_ROUTING_HASH);
@@ -129,6 +142,29 @@ static bool is_running(struct dataplane *dp, uint32_t ifindex)
 	const struct server_hop *hop = ifindex ? find_link(dp, ifindex) : NULL;
 
 	return hop && hop->link.is_running;
+}
+
+/* Whether the error of a lookup is the kernel's answer that there is no route. */
+static bool means_no_route(int err)
+{
+	return err == -ENETUNREACH || err == -EHOSTUNREACH || err == -EINVAL || err == -EACCES;
+}
+
+static bool can_forward_by(const struct lb_server *s, const struct neighbours_route *found)
+{
+	if (found->local || found->encapsulates || !ip_address_is_set(found->source))
+		return false;
+	return s->forward != LB_FORWARD_DR || !ip_address_is_set(found->gateway);
+}
+
+/* hop NULL: the route has no fixed next hop. */
+static bool is_reachable(const struct director_route *route, const struct server_hop *hop)
+{
+	if (!route->ifindex)
+		return false;
+	if (!hop)
+		return true;
+	return hop->link.is_running && (hop->is_resolved || hop->link.raw);
 }
 
 /*
@@ -144,15 +180,18 @@ static void follow_route(struct dataplane *dp, uint32_t id, bool has_grace)
 	struct server_hop *hop = NULL;
 	struct neighbours_route found;
 	const int err = find_route(dp, s, to, &found);
-	const bool on_link = !ip_address_is_set(found.gateway), has_source = ip_address_is_set(found.source);
+	const bool on_link = !ip_address_is_set(found.gateway);
+	const bool has_source = ip_address_is_set(found.source) || s->forward == LB_FORWARD_NAT; /* nat keeps the client's */
+	bool only_asks, has_vanished;
 
-	if (err && err != -ENETUNREACH && err != -EHOSTUNREACH && err != -EINVAL && err != -EACCES)
+	if (err && !means_no_route(err))
 		return; /* no answer, so the last one stands */
 	route.asks = s->forward != LB_FORWARD_LOCAL && depends_on_packet(dp, s, to, &found);
-	if (s->forward == LB_FORWARD_LOCAL || (err && route.asks && (has_source || s->forward == LB_FORWARD_NAT))) {
+	only_asks = err && route.asks && has_source; /* a packet may have a route although this lookup has none */
+	if (s->forward == LB_FORWARD_LOCAL || only_asks) {
 		route.ifindex = dp->uplink.ifindex;
 		route.mtu = UINT16_MAX;
-	} else if (!err && !found.local && !found.encapsulates && has_source && (s->forward != LB_FORWARD_DR || on_link)) {
+	} else if (!err && can_forward_by(s, &found)) {
 		hop = find_hop(dp, found.ifindex, on_link ? to : found.gateway);
 		if (!hop)
 			return;
@@ -160,18 +199,21 @@ static void follow_route(struct dataplane *dp, uint32_t id, bool has_grace)
 		route.ifindex = found.ifindex;
 		route.source_be = ip_address_to4(found.source).s_addr;
 		route.mtu = mtu_of(hop, &found, ip_address_is6(to));
-		route.mac = hop->is_resolved && found.ifindex == dp->uplink.ifindex && !route.asks ? hop->mac : NULL;
-		route.gateway_be = route.asks ? 0 : ip_address_to4(hop->address).s_addr;
+		if (!route.asks) {
+			route.gateway_be = ip_address_to4(hop->address).s_addr;
+			if (hop->is_resolved && found.ifindex == dp->uplink.ifindex)
+				route.mac = hop->mac;
+		}
 		route.asks |= ip_address_is6(hop->address) != ip_address_is6(to);
 		if (ip_address_is6(to) && t->ipv6.servers)
 			director_set_route6(&t->ipv6.servers[id], &hop->address.in6, &found.source.in6);
 	}
-	if (has_grace && !route.ifindex && (!err || err == -ENETUNREACH) && is_running(dp, s->ifindex))
+	has_vanished = !route.ifindex && (!err || err == -ENETUNREACH);
+	if (has_grace && has_vanished && is_running(dp, s->ifindex))
 		dp->servers.routes.awaits_route = true;
 	else
 		director_set_route(s, &route);
-	set_bit(dp->servers.routes.unreachable, id,
-		!route.ifindex || (hop && !(hop->link.is_running && (hop->is_resolved || hop->link.raw))));
+	set_bit(dp->servers.routes.unreachable, id, !is_reachable(&route, hop));
 }
 
 void server_routes_add(struct dataplane *dp, uint32_t id)
@@ -225,8 +267,9 @@ static void note_usable(struct dataplane *dp, uint32_t id)
 {
 	const struct lb_server *s = &dp->maps.tables.director.servers[id];
 	struct server_routes *r = &dp->servers.routes;
+	const bool is_up = s->state == LB_SERVER_ACTIVE || s->state == LB_SERVER_DRAIN;
 
-	if ((s->state == LB_SERVER_ACTIVE || s->state == LB_SERVER_DRAIN) && !(r->unreachable[id / 64] >> id % 64 & 1))
+	if (is_up && !(r->unreachable[id / 64] >> id % 64 & 1))
 		set_bit(r->usable_pools, s->pool, true);
 }
 
@@ -253,13 +296,19 @@ void server_routes_work(struct dataplane *dp, bool heard)
 	uint32_t id, done = 0;
 
 	r->stale |= heard || r->awaits_route;
-	if ((!r->stale && !r->next_id && now_ms - r->routed_ms < REFRESH_MS) || now_ms < r->rested_ms)
+	if (now_ms < r->rested_ms)
+		return;
+	if (!r->stale && !r->next_id && now_ms - r->routed_ms < REFRESH_MS)
 		return;
 	if (!r->awaits_route)
 		r->grace_ends_ms = now_ms + GRACE_MS;
 	r->awaits_route = false;
 	read_routing(dp);
-	for (id = r->stale ? 1 : r->next_id ?: 1; id < LB_SERVERS_MAX && (r->stale || done < REFRESH_BATCH); id++) {
+	if (r->stale || !r->next_id)
+		r->next_id = 1;
+	for (id = r->next_id; id < LB_SERVERS_MAX; id++) {
+		if (!r->stale && done >= REFRESH_BATCH)
+			break;
 		if (dp->maps.tables.director.servers[id].state == LB_SERVER_FREE)
 			continue;
 		follow_route(dp, id, now_ms < r->grace_ends_ms);

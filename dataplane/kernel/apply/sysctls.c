@@ -33,10 +33,13 @@ long sysctls_read(const char *name)
 {
 	FILE *file = open_setting(name, "re");
 	char line[24];
-	const long value = file && fgets(line, sizeof(line), file) ? strtol(line, NULL, 10) : -1;
+	long value = -1;
 
-	if (file)
-		fclose(file);
+	if (!file)
+		return -1;
+	if (fgets(line, sizeof(line), file))
+		value = strtol(line, NULL, 10);
+	fclose(file);
 	return value;
 }
 
@@ -44,9 +47,10 @@ static int write_setting(const char *name, const char *value)
 {
 	FILE *file = open_setting(name, "we");
 
-	if (file)
-		fputs(value, file);
-	return !file || fclose(file) ? -errno : 0;
+	if (!file)
+		return -errno;
+	fputs(value, file);
+	return fclose(file) ? -errno : 0;
 }
 
 /* A cluster's agent forwards for containers too, and decides by itself when that ends. */
@@ -63,7 +67,9 @@ static int switch_on(const struct dataplane *dp, const char *name, bool is_repai
 {
 	int err = 0;
 
-	if (sysctls_read(name) > 0 || (is_repair && programs_are_detached(dp)))
+	if (sysctls_read(name) > 0)
+		return 0;
+	if (is_repair && programs_are_detached(dp))
 		return 0;
 	record(dp, name);
 	if (strcmp(name, LOOKUPS6) != 0)
@@ -91,7 +97,9 @@ static int set_ipv4(const struct dataplane *dp, bool is_repair, struct error *er
 		return error_set(error, err,
 				 "cannot write 1 to " FOLDER "%s, which is read-only here; run on the host: sysctl -w net/%s=1",
 				 name, name);
-	return err ? error_set(error, err, "cannot write 1 to " FOLDER "%s: %s", name, strerror(-err)) : 0;
+	if (err)
+		return error_set(error, err, "cannot write 1 to " FOLDER "%s: %s", name, strerror(-err));
+	return 0;
 }
 
 int sysctls_set(struct dataplane *dp, struct error *error)
@@ -126,24 +134,27 @@ void sysctls_repair(struct dataplane *dp)
 /* A machine that has become a router meanwhile stays one. */
 static bool is_wanted_by_router(const char *name)
 {
-	return strstr(name, "/forwarding") &&
-	       sysctls_read(strcmp(name, LOOKUPS6) ? "ipv4/conf/all/forwarding" : "ipv6/conf/all/forwarding") > 0;
+	const char *for_all = strcmp(name, LOOKUPS6) ? "ipv4/conf/all/forwarding" : "ipv6/conf/all/forwarding";
+
+	return strstr(name, "/forwarding") && sysctls_read(for_all) > 0;
 }
 
 void sysctls_restore(const char *pin_dir)
 {
 	DIR *pins = opendir(pin_dir);
 
-	for (const struct dirent *e; pins && (e = readdir(pins));) {
+	if (!pins)
+		return;
+	for (const struct dirent *e = readdir(pins); e; e = readdir(pins)) {
 		char name[NAME_SIZE] = "";
 
-		if (strncmp(e->d_name, RECORD, strlen(RECORD)) != 0 ||
-		    readlinkat(dirfd(pins), e->d_name, name, sizeof(name) - 1) < 0)
+		if (strncmp(e->d_name, RECORD, strlen(RECORD)) != 0)
+			continue;
+		if (readlinkat(dirfd(pins), e->d_name, name, sizeof(name) - 1) < 0)
 			continue;
 		if (!is_wanted_by_router(name))
 			(void)write_setting(name, "0\n");
 		unlinkat(dirfd(pins), e->d_name, 0);
 	}
-	if (pins)
-		closedir(pins);
+	closedir(pins);
 }

@@ -16,7 +16,9 @@ bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t
 			tickles->down[id / 64] &= ~bit;
 		} else if (!(tickles->down[id / 64] & bit)) {
 			tickles->down[id / 64] |= bit;
-			tickles->passes = PASSES + (tickles->next != 0);
+			tickles->passes = PASSES;
+			if (tickles->next) /* the pass under way has missed some of its connections */
+				tickles->passes++;
 		}
 	}
 	return tickles->passes;
@@ -46,6 +48,13 @@ static void tickle(const struct lb_tables *tables, uint32_t index, const struct 
 			  is_one_way ? &way : NULL);
 }
 
+static bool is_open_tcp(uint64_t word)
+{
+	if ((word & (LB_CONN_KIND | LB_CONN_ESTABLISHED)) != (LB_CONN_LIVE | LB_CONN_ESTABLISHED))
+		return false;
+	return (word & LB_CONN_FINS) != LB_CONN_FINS;
+}
+
 void tickles_send(struct tickles *tickles, const struct lb_tables *tables)
 {
 	const struct lb_director_tables *t = &tables->director;
@@ -56,11 +65,11 @@ void tickles_send(struct tickles *tickles, const struct lb_tables *tables)
 		const uint32_t id = lb_conn_server(word);
 		struct lb_conn conn;
 
-		if ((word & (LB_CONN_KIND | LB_CONN_ESTABLISHED)) != (LB_CONN_LIVE | LB_CONN_ESTABLISHED) ||
-		    (word & LB_CONN_FINS) == LB_CONN_FINS || !(tickles->down[id / 64] >> id % 64 & 1))
+		if (!is_open_tcp(word) || !(tickles->down[id / 64] >> id % 64 & 1))
 			continue;
-		if (sent++ == CONNECTIONS_A_SECOND)
+		if (sent == CONNECTIONS_A_SECOND)
 			return;
+		sent++;
 		conn = *entry;
 		if (conn.word == word && lb_read_once(&entry->word) == word)
 			tickle(tables, tickles->next, &conn);

@@ -46,7 +46,9 @@ int xdp_dispatcher_attach(struct bpf_object *object, unsigned int ifindex, struc
 	if (!libxdp_get_error(before))
 		xdp_multiprog__close(before);
 	xdp_program__close(mine);
-	return err ? error_set(error, err, "libxdp cannot attach %s: %s", program, strerror(-err)) : 0;
+	if (err)
+		return error_set(error, err, "libxdp cannot attach %s: %s", program, strerror(-err));
+	return 0;
 }
 
 int xdp_dispatcher_remove(unsigned int ifindex)
@@ -100,7 +102,8 @@ enum xdp_dispatcher_use xdp_dispatcher_use(unsigned int ifindex, uint32_t prog_i
 			break;
 		if (fd < 0)
 			return DISPATCHER_UNREADABLE;
-		ours += program_is_for_xdp(fd);
+		if (program_is_for_xdp(fd))
+			ours++;
 		close(fd);
 	}
 	if (!ours)

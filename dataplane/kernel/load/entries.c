@@ -30,7 +30,23 @@ int xdp_maps_sum(const struct xdp_maps *m, enum xdp_map map, unsigned int index,
 	else
 		sum_cpus(m, values, out, size / sizeof(*values));
 	free(values);
-	return err ?: earlier_add(&m->earlier[map], index, 1, out, size);
+	if (err)
+		return err;
+	return earlier_add(&m->earlier[map], index, 1, out, size);
+}
+
+static int read_range(int fd, uint32_t first, uint32_t count, uint32_t *keys, uint64_t *values)
+{
+	/* The kernel begins behind the key that it is given. */
+	uint32_t before = first - 1, last, got = count;
+	int err;
+
+	if (!count)
+		return 0;
+	err = bpf_map_lookup_batch(fd, first ? &before : NULL, &last, keys, values, &got, NULL);
+	if (err && errno != ENOENT) /* that is the map's end */
+		return -errno;
+	return got == count ? 0 : -ERANGE;
 }
 
 int xdp_maps_sum_range(const struct xdp_maps *m, enum xdp_map map, unsigned int first, unsigned int count, void *out, size_t size)
@@ -38,20 +54,18 @@ int xdp_maps_sum_range(const struct xdp_maps *m, enum xdp_map map, unsigned int 
 	const size_t words = size / sizeof(uint64_t);
 	uint64_t *values = reallocarray(NULL, (size_t)count * (size_t)m->cpus + 1, size);
 	uint32_t *keys = reallocarray(NULL, count + 1, sizeof(*keys));
-	/* The kernel begins behind the key that it is given. */
-	uint32_t before = first - 1, last, got = count;
-	int err = values && keys ? 0 : -ENOMEM;
+	int err = -ENOMEM;
 
-	if (!err && count && bpf_map_lookup_batch(m->fd[map], first ? &before : NULL, &last, keys, values, &got, NULL) &&
-	    errno != ENOENT) /* that was the map's end */
-		err = -errno;
-	if (!err && got != count)
-		err = -ERANGE;
-	for (size_t i = 0; !err && i < count; i++)
-		sum_cpus(m, &values[i * words * (size_t)m->cpus], (uint64_t *)out + i * words, words);
+	if (values && keys)
+		err = read_range(m->fd[map], first, count, keys, values);
+	if (!err)
+		for (size_t i = 0; i < count; i++)
+			sum_cpus(m, &values[i * words * (size_t)m->cpus], (uint64_t *)out + i * words, words);
 	free(values);
 	free(keys);
-	return err ?: earlier_add(&m->earlier[map], first, count, out, size);
+	if (err)
+		return err;
+	return earlier_add(&m->earlier[map], first, count, out, size);
 }
 
 int xdp_maps_store(const struct xdp_maps *m, enum xdp_map map, unsigned int index, const void *value, size_t size)
@@ -88,19 +102,25 @@ int xdp_maps_counters(const struct xdp_maps *m, const char *pin_dir, struct fl_c
 	int err;
 
 	*out = (struct fl_counters){0};
-	err = has_hooks ? xdp_maps_sum(m, XDP_MAP_COUNTERS, 0, out, sizeof(*out)) : 0;
-	for (size_t i = 0; !err && i < sizeof(retired) / sizeof(retired[0]); i++) {
+	if (has_hooks) {
+		err = xdp_maps_sum(m, XDP_MAP_COUNTERS, 0, out, sizeof(*out));
+		if (err)
+			return err;
+	}
+	for (size_t i = 0; i < sizeof(retired) / sizeof(retired[0]); i++) {
 		struct earlier old = {.count = 1, .fd = {bpf_obj_get(pins_map_path(path, pin_dir, retired[i].name))}};
 
-		if (old.fd[0] < 0) {
-			err = old.fd[0] == -ENOENT ? 0 : old.fd[0];
+		if (old.fd[0] == -ENOENT)
 			continue;
-		}
+		if (old.fd[0] < 0)
+			return old.fd[0];
 		has_hooks |= retired[i].offset == offsetof(struct fl_counters, hooks);
 		err = earlier_add(&old, 0, 1, (char *)out + retired[i].offset, retired[i].size);
 		earlier_close(&old);
+		if (err)
+			return err;
 	}
-	return err ?: has_hooks ? 0 : -ENODATA;
+	return has_hooks ? 0 : -ENODATA;
 }
 
 static bool has_alias(const struct xdp_maps *m)

@@ -30,17 +30,24 @@ int held_open(void)
 	};
 	const struct sock_fprog filter = {sizeof(marked) / sizeof(marked[0]), marked};
 	struct cutter cutter = {0};
-	const int fd = cutter_find(&cutter) || !cutter.in ? -1 : socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
-	const struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL), .sll_ifindex = (int)cutter.in};
+	struct sockaddr_ll at = {.sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL)};
+	int fd, err;
 
+	if (cutter_find(&cutter) || !cutter.in)
+		return -1;
+	at.sll_ifindex = (int)cutter.in;
+	fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return -1;
 	setsockopt(fd, SOL_SOCKET, SO_RCVBUFFORCE, &(int){QUEUE_BYTES}, sizeof(int));
-	if (!setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) &&
-	    !bind(fd, (const struct sockaddr *)&at, sizeof(at)))
-		return fd;
-	close(fd);
-	return -1;
+	err = setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter));
+	if (!err)
+		err = bind(fd, (const struct sockaddr *)&at, sizeof(at));
+	if (err) {
+		close(fd);
+		return -1;
+	}
+	return fd;
 }
 
 static void send_queued(int fd, uint32_t ifindex)
@@ -48,9 +55,12 @@ static void send_queued(int fd, uint32_t ifindex)
 	uint8_t frame[ETH_HLEN + UINT16_MAX];
 	struct sockaddr_ll way = {0};
 	socklen_t size = sizeof(way);
-	ssize_t length;
 
-	for (uint32_t i = 1; (length = recvfrom(fd, frame, sizeof(frame), MSG_DONTWAIT, (struct sockaddr *)&way, &size)) > 0; i++) {
+	for (uint32_t i = 1;; i++) {
+		const ssize_t length = recvfrom(fd, frame, sizeof(frame), MSG_DONTWAIT, (struct sockaddr *)&way, &size);
+
+		if (length <= 0)
+			return;
 		way.sll_ifindex = (int)ifindex;
 		sendto(fd, frame, (size_t)length, 0, (const struct sockaddr *)&way, sizeof(way));
 		if (i % BURST == 0)

@@ -50,25 +50,39 @@ static uint64_t programs_of(enum object_id object, uint64_t programs)
 	return programs;
 }
 
+/* The duplicates outlive the object. */
+static int keep_programs(struct load *load, const struct object *object, uint64_t programs)
+{
+	for (enum program_id i = 0; i < FL_PROGRAM_COUNT; i++) {
+		int fd;
+
+		if (!(programs >> i & 1))
+			continue;
+		fd = fcntl(object_program(object, i), F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+		if (fd < 0)
+			return -errno;
+		load->fd[i] = fd;
+	}
+	return 0;
+}
+
 /* Also makes the maps of these features, unless it shares them. dp is used only for those, and may be NULL without any. */
 static int load_object(struct load *load, enum object_id id, struct xdp_maps *maps, const struct dataplane *dp, uint32_t features)
 {
 	const uint64_t programs = programs_of(id, load->programs);
 	struct object object;
-	int err = object_open(&object, id, &load->constants, programs) ?: xdp_maps_share(maps, object.bpf);
+	int err = object_open(&object, id, &load->constants, programs);
 
+	if (!err)
+		err = xdp_maps_share(maps, object.bpf);
 	if (!err && features)
 		err = sizes_prepare(object.bpf, dp->pin_dir, &dp->growth.options, features & FOR_PINNED);
 	if (!err)
 		err = verifier_load(object.bpf, load->pin_dir);
 	if (!err && features) /* the caller of loader_open maps the pinned tables itself, with their earlier counters */
 		err = xdp_maps_adopt(maps, object.bpf, features & FOR_THIS_START ?: features);
-	for (enum program_id i = 0; i < FL_PROGRAM_COUNT && !err; i++) {
-		const int fd = programs >> i & 1 ? fcntl(object_program(&object, i), F_DUPFD_CLOEXEC, STDERR_FILENO + 1) : 0;
-
-		err = fd < 0 ? -errno : 0;
-		load->fd[i] = fd > 0 ? fd : load->fd[i];
-	}
+	if (!err)
+		err = keep_programs(load, &object, programs);
 	object_close(&object);
 	return err;
 }
@@ -83,8 +97,10 @@ static int fill_slot(const struct xdp_maps *maps, const struct program_row *row,
 	if (err || row->array != XDP_MAP_IPV6_TC)
 		return err;
 	err = bpf_map_lookup_elem(maps->fd[XDP_MAP_FILLED], &key, &filled);
+	if (err)
+		return err;
 	filled |= 1U << row->slot;
-	return err ?: bpf_map_update_elem(maps->fd[XDP_MAP_FILLED], &key, &filled, BPF_ANY);
+	return bpf_map_update_elem(maps->fd[XDP_MAP_FILLED], &key, &filled, BPF_ANY);
 }
 
 /* Takes the programs of a load, or closes them after its error. */
@@ -125,9 +141,13 @@ static int load_missing(struct dataplane *dp, uint32_t features, uint64_t more)
 	    .pin_dir = dp->pin_dir, .constants = dp->loader.constants, .programs = missing(&dp->loader, features) | more};
 	int err = 0;
 
-	for (enum object_id id = 0; id < OBJECT_COUNT && !err; id++)
-		if (programs_of(id, load.programs))
-			err = load_object(&load, id, &dp->maps, dp, features & (FOR_IPV6 | FOR_SERVERS6));
+	for (enum object_id id = 0; id < OBJECT_COUNT; id++) {
+		if (!programs_of(id, load.programs))
+			continue;
+		err = load_object(&load, id, &dp->maps, dp, features & (FOR_IPV6 | FOR_SERVERS6));
+		if (err)
+			break;
+	}
 	return finish(dp, &load, err);
 }
 
@@ -199,13 +219,20 @@ void loader_remove(struct dataplane *dp, uint32_t features)
 
 int loader_program(struct dataplane *dp, enum program_id program)
 {
+	int err;
+
 	join(dp);
-	return load_missing(dp, dp->loader.features, dp->loader.fd[program] ? 0 : 1ULL << program) ?: dp->loader.fd[program];
+	err = load_missing(dp, dp->loader.features, dp->loader.fd[program] ? 0 : 1ULL << program);
+	if (err)
+		return err;
+	return dp->loader.fd[program];
 }
 
 int loader_filter_named(struct dataplane *dp, const char *name)
 {
 	const enum program_id program = program_named(name);
 
-	return program < FL_PROGRAM_COUNT && program_rows[program].hook >= HOOK_INGRESS ? loader_program(dp, program) : -ENOENT;
+	if (program == FL_PROGRAM_COUNT || program_rows[program].hook < HOOK_INGRESS)
+		return -ENOENT;
+	return loader_program(dp, program);
 }

@@ -79,7 +79,9 @@ void object_close(struct object *object)
 
 int object_program(const struct object *object, enum program_id program)
 {
-	return object->bpf ? bpf_program__fd(bpf_object__find_program_by_name(object->bpf, program_rows[program].name)) : -ENOENT;
+	if (!object->bpf)
+		return -ENOENT;
+	return bpf_program__fd(bpf_object__find_program_by_name(object->bpf, program_rows[program].name));
 }
 
 uint32_t object_checksum(void)

@@ -27,8 +27,11 @@ static int check_interfaces(interface_check *check, const char *pin_dir, struct 
 
 	if (!all)
 		return error_set(error, -errno, "cannot list interfaces: %s", strerror(errno));
-	for (const struct if_nameindex *i = all; i->if_index && !err; i++)
+	for (const struct if_nameindex *i = all; i->if_index; i++) {
 		err = check(pin_dir, i, error);
+		if (err)
+			break;
+	}
 	if_freenameindex(all);
 	return err;
 }
@@ -121,8 +124,10 @@ int ownership_check_detach(const char *pin_dir, struct error *error)
 {
 	const int err = check_rights(pin_dir, CAPABILITIES_TO_DETACH, "detach", error);
 
-	if (err || attach_has_link(pin_dir) || pins_entries(pin_dir, XDP_MAP_CONFIG))
+	if (err)
 		return err;
+	if (attach_has_link(pin_dir) || pins_entries(pin_dir, XDP_MAP_CONFIG))
+		return 0;
 	return check_interfaces(check_pinned_elsewhere, pin_dir, error);
 }
 
@@ -146,10 +151,15 @@ static int check_filters_are_gone(const char *pin_dir, const struct if_nameindex
 	int err = check_filter_is_gone(filter, interface->if_name, error);
 
 	(void)pin_dir;
+	if (err)
+		return err;
 	filter.point = BPF_TC_INGRESS;
-	for (filter.priority = ANNOUNCE_FILTER_PRIORITY_MIN; filter.priority <= ATTACH_TC_PRIORITY + 1 && !err; filter.priority++)
+	for (filter.priority = ANNOUNCE_FILTER_PRIORITY_MIN; filter.priority <= ATTACH_TC_PRIORITY + 1; filter.priority++) {
 		err = check_filter_is_gone(filter, interface->if_name, error);
-	return err;
+		if (err)
+			return err;
+	}
+	return 0;
 }
 
 int ownership_end(const char *pin_dir, struct error *error)

@@ -64,10 +64,12 @@ int program_pins_uses(const char *pin_dir, uint32_t id, uint32_t map_id)
 		return fd;
 	err = bpf_obj_get_info_by_fd(fd, &info, &(uint32_t){sizeof(info)});
 	close(fd);
-	for (int i = 0; i < PROGRAM_MAPS_MAX && !err; i++)
+	if (err)
+		return err;
+	for (int i = 0; i < PROGRAM_MAPS_MAX; i++)
 		if (maps[i] == map_id)
 			return 1;
-	return err;
+	return 0;
 }
 
 void program_pins_remove_users(const char *pin_dir, uint32_t map_id)

@@ -31,13 +31,16 @@ static uint32_t id_of(int array)
 int stages_pin(const char *pin_dir, int array, struct error *error)
 {
 	const int err = pins_make_folder(pin_dir, "stages", error);
-	const uint32_t id = err ? 0 : id_of(array);
 	char path[PATH_MAX];
+	uint32_t id;
 
+	if (err)
+		return err;
+	id = id_of(array);
 	snprintf(path, sizeof(path), "%s/stages/%u", pin_dir, id);
-	if (!err && (!id || bpf_obj_pin(array, path)))
+	if (!id || bpf_obj_pin(array, path))
 		return error_set(error, -errno, "cannot pin %s: %s", path, strerror(errno));
-	return err;
+	return 0;
 }
 
 /* Also true when that cannot be known. */
@@ -66,20 +69,27 @@ void stages_prune(const char *pin_dir, int array, uint32_t spared)
 {
 	const uint32_t own = id_of(array);
 	char path[PATH_MAX];
-	DIR *folder = own ? opendir(folder_path(path, pin_dir)) : NULL;
 	uint32_t others = 0;
+	DIR *folder;
 
-	for (const struct dirent *e; folder && (e = readdir(folder));) {
+	if (!own)
+		return;
+	folder = opendir(folder_path(path, pin_dir));
+	if (!folder)
+		return;
+	for (const struct dirent *e = readdir(folder); e; e = readdir(folder)) {
 		const uint32_t id = (uint32_t)strtoul(e->d_name, NULL, 10);
 
-		if (!id || id == own || ++others <= spared || is_used(pin_dir, id))
+		if (!id || id == own)
+			continue;
+		others++;
+		if (others <= spared || is_used(pin_dir, id))
 			continue;
 		grace_wait(); /* for the packets that are still in a replaced filter */
 		program_pins_remove_users(pin_dir, id);
 		unlinkat(dirfd(folder), e->d_name, 0);
 	}
-	if (folder)
-		closedir(folder);
+	closedir(folder);
 }
 
 void stages_unpin(const char *pin_dir)

@@ -116,14 +116,16 @@ void verifier_read(const char *pin_dir, struct verifier_refusals *refusals)
 {
 	char path[PATH_MAX];
 	DIR *folder = opendir(record_path(path, pin_dir, ""));
-	const struct dirent *entry;
 
 	memset(refusals, 0, sizeof(*refusals));
 	if (!folder)
 		return;
-	while (refusals->count < VERIFIER_REFUSALS_MAX && (entry = readdir(folder))) {
+	while (refusals->count < VERIFIER_REFUSALS_MAX) {
 		struct verifier_refusal *refusal = &refusals->at[refusals->count];
+		const struct dirent *entry = readdir(folder);
 
+		if (!entry)
+			break;
 		if (readlinkat(dirfd(folder), entry->d_name, refusal->reason, sizeof(refusal->reason) - 1) < 0)
 			continue;
 		snprintf(refusal->program, sizeof(refusal->program), "%.*s", (int)sizeof(refusal->program) - 1, entry->d_name);
