@@ -39,7 +39,9 @@ static __always_inline int lead_inward(struct __sk_buff *skb, const struct lb_an
 	__asm__ __volatile__("" : "+r"(at)); /* the verifier must see the bound on the register that indexes */
 	if (!cutter || at >= LB_ANNOUNCED_MAX || !lb_read_once32(&table->entries[at].term))
 		return BPF_OK;
-	if (bpf_skb_change_head(skb, LB_ETH_LEN, 0) || bpf_skb_store_bytes(skb, LB_ETH_TYPE, &type_be, sizeof(type_be), 0))
+	if (bpf_skb_change_head(skb, LB_ETH_LEN, 0))
+		return BPF_DROP;
+	if (bpf_skb_store_bytes(skb, LB_ETH_TYPE, &type_be, sizeof(type_be), 0))
 		return BPF_DROP;
 	return (int)bpf_redirect(*cutter, 0);
 }

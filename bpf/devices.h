@@ -44,8 +44,11 @@ int fl_unwrap(struct __sk_buff *skb)
 		return TC_ACT_SHOT;
 	if (config->flags & LB_CONFIG_TUNNEL6)
 		return fl_tunnel6_receive(skb) ? fl_unwrap_end(skb, outer, false) : fl_tunnel6_drop();
-	if (!(config->flags & LB_CONFIG_IPSEC) || bpf_skb_get_tunnel_key(skb, &key, sizeof(key), 0) ||
-	    __builtin_bswap32(key.local_ipv4) != config->tunnel_be)
+	if (!(config->flags & LB_CONFIG_IPSEC))
+		return TC_ACT_SHOT;
+	if (bpf_skb_get_tunnel_key(skb, &key, sizeof(key), 0))
+		return TC_ACT_SHOT;
+	if (__builtin_bswap32(key.local_ipv4) != config->tunnel_be)
 		return TC_ACT_SHOT;
 	peer_be = __builtin_bswap32(key.remote_ipv4);
 	if (!fl_ipsec_covers_peer(config, peer_be, LB_INBOUND)) /* the decision has seen this frame, and left it */
@@ -65,8 +68,11 @@ int fl_decrypted(struct __sk_buff *skb)
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	uint8_t ip[LB_IP_MIN + 4] __attribute__((aligned(4)));
 
-	if (!config || bpf_skb_load_bytes(skb, 0, ip, sizeof(ip)) || ip[0] != LB_IP_PLAIN || ip[LB_IP_PROTO] != LB_PROTO_UDP ||
-	    lb_load32(ip + LB_IP_DADDR) != config->vtep_be || lb_load16(ip + LB_IP_MIN + LB_L4_DPORT) != config->vxlan_port_be)
+	if (!config || bpf_skb_load_bytes(skb, 0, ip, sizeof(ip)))
+		return TC_ACT_SHOT;
+	if (ip[0] != LB_IP_PLAIN || ip[LB_IP_PROTO] != LB_PROTO_UDP)
+		return TC_ACT_SHOT;
+	if (lb_load32(ip + LB_IP_DADDR) != config->vtep_be || lb_load16(ip + LB_IP_MIN + LB_L4_DPORT) != config->vxlan_port_be)
 		return TC_ACT_SHOT;
 	if (config->tunnel_be == config->vtep_be)
 		return TC_ACT_UNSPEC;

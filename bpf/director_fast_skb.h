@@ -45,8 +45,11 @@ static __always_inline int fl_direct_fast_skb(struct __sk_buff *skb)
 	uint16_t check;
 	int action;
 
-	if (!config || !director || (config->flags & (LB_CONFIG_GUARDS_TUNNEL | LB_CONFIG_OUTGOING)) || config->sample_mask ||
-	    skb->pkt_type != FL_PACKET_HOST || frame.data + LB_AT_IP > frame.end || (frame.data[0] & 1))
+	if (!config || !director)
+		return FL_SKB_UNDECIDED;
+	if ((config->flags & (LB_CONFIG_GUARDS_TUNNEL | LB_CONFIG_OUTGOING)) || config->sample_mask)
+		return FL_SKB_UNDECIDED;
+	if (skb->pkt_type != FL_PACKET_HOST || frame.data + LB_AT_IP > frame.end || (frame.data[0] & 1))
 		return FL_SKB_UNDECIDED;
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server, &port);
 	if (action == LB_DIRECT_TO_CLIENT) {

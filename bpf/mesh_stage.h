@@ -30,8 +30,11 @@ static __always_inline int fl_skb_cookie(struct __sk_buff *skb, const struct lb_
 	if (!fl_skb_cookie_write(skb, v->strip))
 		return TC_ACT_SHOT;
 	fl_skb_checksum(skb, v);
-	if (!v->vtep_be)
-		return v->strip && !fl_skb_strip(skb) ? TC_ACT_SHOT : fl_skb_to_client(skb, config, v->daddr_be);
+	if (!v->vtep_be) {
+		if (v->strip && !fl_skb_strip(skb))
+			return TC_ACT_SHOT;
+		return fl_skb_to_client(skb, config, v->daddr_be);
+	}
 	lb_make_return(outer, config, v, skb->len - LB_OUTER_LEN);
 	return fl_skb_tunnel(skb, config, outer, true);
 }
@@ -144,9 +147,9 @@ static __always_inline enum fl_ipv6_slot fl_tunnel6_slot(const struct lb_config 
 {
 	const uint8_t *vxlan = frame->data + LB_AT_VXLAN;
 
-	return vxlan + LB_VXLAN_LEN <= frame->end && (lb_load32(vxlan + LB_VXLAN_VNI) & LB_VXLAN_VNI_MASK_BE) != config->vni_be
-		   ? FL_IPV6_OVERLAY_TUNNEL
-		   : FL_IPV6_UPLINK;
+	if (vxlan + LB_VXLAN_LEN > frame->end)
+		return FL_IPV6_UPLINK;
+	return (lb_load32(vxlan + LB_VXLAN_VNI) & LB_VXLAN_VNI_MASK_BE) != config->vni_be ? FL_IPV6_OVERLAY_TUNNEL : FL_IPV6_UPLINK;
 }
 
 /* A frame for the kernel, unless it answers the node's own UDP, or would do harm there. foreign: it was not tunnelled. */
@@ -158,7 +161,9 @@ static __always_inline int fl_skb_pass(struct __sk_buff *skb, const struct lb_co
 		return fl_skb_to_loopback(skb);
 	if (!foreign)
 		return TC_ACT_UNSPEC;
-	action = fl_hairpin_is_forged(skb, config) || fl_is_early(skb) ? TC_ACT_SHOT : fl_answer_announced(skb);
+	if (fl_hairpin_is_forged(skb, config) || fl_is_early(skb))
+		return TC_ACT_SHOT;
+	action = fl_answer_announced(skb);
 	return action == FL_ANSWER_RESET ? fl_reset_unknown(skb) : action;
 }
 
@@ -177,9 +182,12 @@ int fl_mesh_skb(struct __sk_buff *skb)
 		if (fl_skb_call_ipv6(skb, fl_tunnel6_slot(config, &frame)) == TC_ACT_SHOT)
 			return TC_ACT_SHOT;
 		action = fl_uplink_tunnel(skb); /* a node without IPv6 passes and counts the frame */
-	} else if (!fl_reorders || !lb_tunnel_needs_order(config, &frame) ||
-		   (action = fl_reorder(skb, LB_SIDE_ORDER_TUNNEL)) == FL_IN_ORDER) {
-		action = fl_uplink_tunnel(skb);
+	} else {
+		action = FL_IN_ORDER;
+		if (fl_reorders && lb_tunnel_needs_order(config, &frame))
+			action = fl_reorder(skb, LB_SIDE_ORDER_TUNNEL);
+		if (action == FL_IN_ORDER)
+			action = fl_uplink_tunnel(skb);
 	}
 	if (action == FL_ACT_MISS) {
 		lb_arrive(&(struct lb_env){0}, skb);
@@ -191,7 +199,9 @@ int fl_mesh_skb(struct __sk_buff *skb)
 	}
 	if (action == FL_ACT_RESET)
 		return fl_reset_unknown(skb);
-	return action == FL_ACT_FOREIGN || action == FL_ACT_RETURNED ? fl_skb_pass(skb, config, action == FL_ACT_FOREIGN) : action;
+	if (action == FL_ACT_FOREIGN || action == FL_ACT_RETURNED)
+		return fl_skb_pass(skb, config, action == FL_ACT_FOREIGN);
+	return action;
 }
 
 /* In its place while every published port is the director's and the node has no peers, because it loads faster. */

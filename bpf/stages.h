@@ -30,10 +30,13 @@ lb_global int fl_lacks_stage(struct __sk_buff *skb)
 	struct lb_env env = {0};
 	struct lb_ip p;
 
-	if (!config || frame.data + LB_AT_L4 > frame.end || lb_load16(frame.data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE ||
-	    lb_parse_ip(&p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) != LB_PARSED_OK ||
-	    lb_parse_l4(&p, frame.end) != LB_PARSED_OK || p.fragment_later)
+	if (!config || frame.data + LB_AT_L4 > frame.end || lb_load16(frame.data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE)
 		return TC_ACT_UNSPEC;
+	if (lb_parse_ip(&p, frame.data + LB_AT_IP, frame.end, frame.length - LB_ETH_LEN) != LB_PARSED_OK)
+		return TC_ACT_UNSPEC;
+	if (lb_parse_l4(&p, frame.end) != LB_PARSED_OK || p.fragment_later)
+		return TC_ACT_UNSPEC;
+	/* The stages would take the tunnel's frames, the node's own clients, requests to a published port, and servers' replies. */
 	if (lb_is_tunnelled(config, &frame) || lb_is_stand_in(p.daddr_be) || skb->cb[FL_CB_HAIRPIN] ||
 	    (lb_is_own(&env, config, p.daddr_be) &&
 	     lb_port_read(&env, lb_port_index(p.dport_be, p.proto == LB_PROTO_UDP), p.daddr_be).ring) ||

@@ -101,14 +101,16 @@ lb_cold int lb_direct_find_fragment(struct lb_env *env, struct lb_directed *d)
 {
 	struct lb_fragment fragment = {0};
 
-	if (!env || !d || lb_direct_fragment_get(env, d, &fragment) || !(fragment.via & LB_CONN_LIVE) ||
-	    !lb_fragment_is_fresh(env, &fragment))
+	if (!env || !d || lb_direct_fragment_get(env, d, &fragment))
+		return 0;
+	if (!(fragment.via & LB_CONN_LIVE) || !lb_fragment_is_fresh(env, &fragment))
 		return 0;
 	d->flow.conn.ports = fragment.backend;
 	d->flow.conn.word = fragment.via & LB_CONN_KIND;
 	d->id_be = fragment.port_be;
-	return lb_conn_find(env, &d->flow) &&
-	       (!(d->flow.conn.word & LB_CONN_REPLY) || d->id_be == lb_fragment_client(&d->flow.conn));
+	if (!lb_conn_find(env, &d->flow))
+		return 0;
+	return !(d->flow.conn.word & LB_CONN_REPLY) || d->id_be == lb_fragment_client(&d->flow.conn);
 }
 
 /* A standby has relayed the first fragment, so the later ones are to follow it to the holder. */
@@ -150,9 +152,12 @@ lb_cold int lb_datagram_add(struct lb_env *env, struct lb_directed *d, uint32_t 
 		lb_conn_key_reply(&d->flow.conn, &d->record.conn);
 		entry = lb_conn_find(env, &d->record) ? lb_env_conn(env, d->record.index) : (struct lb_conn *)0;
 		word = d->record.conn.word;
-		if (!entry || (word & LB_CONN_REQUESTS) == LB_CONN_REQUESTS || (reply && !(word & LB_CONN_REQUESTS)) ||
-		    __sync_val_compare_and_swap(&entry->word, word, reply ? word - LB_CONN_REQUEST : word + LB_CONN_REQUEST) ==
-			word)
+		if (!entry || (word & LB_CONN_REQUESTS) == LB_CONN_REQUESTS) /* a full count stays */
+			break;
+		if (reply && !(word & LB_CONN_REQUESTS))
+			break;
+		if (__sync_val_compare_and_swap(&entry->word, word, reply ? word - LB_CONN_REQUEST : word + LB_CONN_REQUEST) ==
+		    word)
 			break;
 	}
 	return 0;

@@ -59,12 +59,14 @@ lb_inline bool lb_direct_syn_claims(struct lb_env *env, const struct lb_director
 {
 	uint64_t first, second;
 
-	if ((lb_direct_syn_may_find(env, director, &d->other) && lb_conn_find_by_tag(env, &d->other)) ||
-	    lb_conn_claim(env, &d->other) != LB_CLAIMED)
+	if (lb_direct_syn_may_find(env, director, &d->other) && lb_conn_find_by_tag(env, &d->other))
+		return false;
+	if (lb_conn_claim(env, &d->other) != LB_CLAIMED)
 		return false;
 	lb_port_describe(d);
 	first = lb_conn_candidates(env, director, d->other.hash, 0);
 	second = lb_conn_candidates(env, director, d->other.hash, 1);
+	/* If the two groups have the tag only once, it is the claim's own, unless the table is growing. */
 	if ((!(first & second) && !((first | second) & ((first | second) - 1)) && !LB_ENV_OLD_GROUPS(env)) ||
 	    !lb_conn_is_contested(env, &d->other))
 		return true;

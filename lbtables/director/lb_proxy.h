@@ -31,7 +31,9 @@ lb_inline void lb_proxy_lower(struct lb_directed *d)
 /* For the SYN of a new flow. 0: the table is full. */
 lb_inline int lb_proxy_open(struct lb_env *env, struct lb_directed *d)
 {
-	if (!lb_record_make(env, d, LB_RECORD_HANDSHAKE) || !lb_record_mark(env, d, LB_RECORD_FLAGS, 0))
+	if (!lb_record_make(env, d, LB_RECORD_HANDSHAKE))
+		return 0;
+	if (!lb_record_mark(env, d, LB_RECORD_FLAGS, 0))
 		return 0;
 	lb_record_put(env, d, LB_RECORD_CLIENT, lb_segment_get(&d->segment, LB_TCP_SEQ) + 1);
 	lb_proxy_lower(d);
@@ -132,11 +134,16 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 	}
 	if (!known)
 		return LB_DIRECT_RESET;
-	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (flags & LB_TCP_SYN) || lb_number_before(seq, first) ||
-	    lb_segment_get(s, LB_TCP_ACK_SEQ) != d->record.conn.numbers[1] || !lb_record_mark(env, d, LB_RECORD_TURNS, 0))
+	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (flags & LB_TCP_SYN))
+		return LB_DIRECT_DROP;
+	if (lb_number_before(seq, first) || lb_segment_get(s, LB_TCP_ACK_SEQ) != d->record.conn.numbers[1])
+		return LB_DIRECT_DROP;
+	if (!lb_record_mark(env, d, LB_RECORD_TURNS, 0))
 		return LB_DIRECT_DROP;
 	lb_record_put(env, d, LB_RECORD_DETAIL, lb_load16(s->tcp + LB_TCP_WINDOW));
-	return lb_segment_payload(s) || (flags & LB_TCP_FIN) || !lb_proxy_write(env, d) ? LB_DIRECT_TO_SERVER : LB_DIRECT_EDIT;
+	if (lb_segment_payload(s) || (flags & LB_TCP_FIN))
+		return LB_DIRECT_TO_SERVER;
+	return lb_proxy_write(env, d) ? LB_DIRECT_EDIT : LB_DIRECT_TO_SERVER;
 }
 
 lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)

@@ -88,7 +88,7 @@ lb_inline void lb_record_put(struct lb_env *env, const struct lb_directed *d, en
 lb_cold int lb_record_close(struct lb_env *env, struct lb_directed *d)
 {
 	const struct lb_segment *s;
-	uint32_t own, end, set = 0;
+	uint32_t own, end, clear = 0, set = 0;
 	bool reply, begins;
 
 	if (!env || !d || !lb_record_make(env, d, LB_RECORD_CLOSE))
@@ -97,9 +97,12 @@ lb_cold int lb_record_close(struct lb_env *env, struct lb_directed *d)
 	reply = d->flow.conn.word & LB_CONN_REPLY;
 	own = reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
 	end = lb_segment_get(s, LB_TCP_SEQ) + lb_segment_payload(s) + 1;
+	/* A FIN begins its side's close, unless it repeats the noted one. */
 	begins = (s->tcp[LB_TCP_FLAGS] & LB_TCP_FIN) &&
 		 (!(d->flow.conn.word & own) || end != (reply ? d->record.conn.numbers[1] : d->record.conn.numbers[0]));
-	if (!lb_record_mark(env, d, !begins ? 0 : reply ? own : own | LB_RECORD_STAMPED, 0))
+	if (begins)
+		clear = reply ? own : own | LB_RECORD_STAMPED;
+	if (!lb_record_mark(env, d, clear, 0))
 		return 0;
 	if (begins)
 		lb_record_put(env, d, reply ? LB_RECORD_SERVER : LB_RECORD_CLIENT, end);

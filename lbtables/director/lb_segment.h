@@ -90,8 +90,9 @@ lb_cold int lb_segment_read(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_seg
 	length = (uint64_t)s->total - s->at;
 	length = lb_syn_within(length < LB_TCP_MAX ? length : LB_TCP_MAX, LB_TCP_MIN, LB_TCP_MAX);
 	s->length = s->stamp_at = 0;
-	if (!length || lb_env_read(env, hook, LB_ETH_LEN + (uint32_t)s->at, s->tcp, (uint32_t)length) ||
-	    (s->tcp[LB_TCP_OFFSET] >> 4) * 4U > length)
+	if (!length || lb_env_read(env, hook, LB_ETH_LEN + (uint32_t)s->at, s->tcp, (uint32_t)length))
+		return 0;
+	if ((s->tcp[LB_TCP_OFFSET] >> 4) * 4U > length)
 		return 0;
 	s->length = (uint8_t)((s->tcp[LB_TCP_OFFSET] >> 4) * 4);
 	lb_segment_options(s, false);

@@ -142,9 +142,11 @@ lb_inline int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_
 	masquerades = lb_port_masquerades(env, d, server->forward) || (d6 && lb_open_crosses(flow->word));
 	if (!masquerades && !probe)
 		return 1;
-	place = probe ? (uint32_t)lb_flow_hash_words(director->secret, d->flow.hash, probe)
-		      : (uint32_t)(lb_flow_hash_words(director->secret, flow->addrs, flow->ports >> 16) >> 40) +
-			    lb_swap16((uint16_t)flow->ports);
+	if (probe)
+		place = (uint32_t)lb_flow_hash_words(director->secret, d->flow.hash, probe);
+	else
+		place = (uint32_t)(lb_flow_hash_words(director->secret, flow->addrs, flow->ports >> 16) >> 40) +
+			lb_swap16((uint16_t)flow->ports);
 	source_be = (uint32_t)flow->addrs;
 	if (masquerades && server->forward == LB_FORWARD_LOCAL) {
 		source_be = lb_port_frontend_source(env, d);
@@ -218,7 +220,24 @@ lb_inline bool lb_port_accepts(struct lb_directed *d, uint32_t options, uint32_t
 	return !d->segment.unstamps || (probe >= LB_PORT_PROBES_STAMPED && !d->segment.fragment);
 }
 
-/* returns: the port's last client has the new flow's address and port, so it has given that connection up. */
+/*
+ * Does the connection in d->other give its port to the new flow before its timeout? returns: its client has the new flow's address
+ * and port, so it has given that connection up. The first row that fits decides.
+ *
+ *   its client   the connection                                          gives way
+ *   another      is open                                                 never
+ *   another      had a packet in this tick                               from LB_PORT_PROBES_RESTED on, by the rows below
+ *   returns      was not established, and has the PROXY protocol         by the rows for either
+ *   returns      was neither established nor reset, and has a record     by the rows for either
+ *   returns      any                                                     at once
+ *   either       has both FINs, which its record shows as acknowledged   at once
+ *   either       is half-open                                            late
+ *   either       was reset, and has a record or lacks a FIN              late
+ *   either       any                                                     never
+ *
+ * Late means from LB_PORT_PROBES_FREE on, if the port has lapsed or the new flow has met more than LB_PORT_FLOODED such ports. The
+ * record is that of the port's last close (lb_record.h). With one, the server's TIME-WAIT must also accept the SYN.
+ */
 lb_cold int lb_port_yields_tcp(struct lb_env *env, struct lb_directed *d, uint32_t probe, uint32_t returns)
 {
 	const uint64_t word = env && d ? d->other.conn.word : 0;
@@ -241,7 +260,9 @@ lb_cold int lb_port_yields_tcp(struct lb_env *env, struct lb_directed *d, uint32
 	if (!returns && !(closed && recorded && (d->record.conn.word & LB_CONN_FINS) == LB_CONN_FINS)) {
 		if (!lb_conn_is_half_open(word) && !((word & LB_CONN_RESET) && (recorded || !closed)))
 			return 0;
-		if ((!lb_port_has_lapsed(env, d) && d->lapsed <= LB_PORT_FLOODED) || probe < LB_PORT_PROBES_FREE)
+		if (!lb_port_has_lapsed(env, d) && d->lapsed <= LB_PORT_FLOODED)
+			return 0;
+		if (probe < LB_PORT_PROBES_FREE)
 			return 0;
 	}
 	return !recorded || lb_port_accepts(d, options, probe);
@@ -263,9 +284,12 @@ lb_cold int lb_port_forget_client(struct lb_env *env, struct lb_directed *d)
 	}
 	LB_NO_UNROLL
 	for (uint64_t i = 0; i < LB_CONN_TRIES; i++) {
-		if (!lb_conn_find(env, &d->record) || lb_conn_opposite_addrs(&d->record.conn) != d->other.conn.addrs ||
-		    lb_swap_ports(d->record.conn.to_ports) != d->other.conn.ports ||
-		    lb_conn_remove(env, d->record.index, d->record.conn.word))
+		if (!lb_conn_find(env, &d->record))
+			break;
+		if (lb_conn_opposite_addrs(&d->record.conn) != d->other.conn.addrs ||
+		    lb_swap_ports(d->record.conn.to_ports) != d->other.conn.ports)
+			break;
+		if (lb_conn_remove(env, d->record.index, d->record.conn.word))
 			break;
 	}
 	if (d6)
@@ -276,10 +300,14 @@ lb_cold int lb_port_forget_client(struct lb_env *env, struct lb_directed *d)
 /* Removes the reply's entry in d->other, which holds the wanted port, if it may. returns: as for lb_port_yields_tcp. */
 lb_inline bool lb_port_release(struct lb_env *env, struct lb_directed *d, uint32_t probe, bool returns)
 {
-	if (lb_conn_idle(d->other.conn.word, d->now) < lb_conn_timeout(env, 0, d->other.conn.word) &&
-	    !(d->other.conn.word & LB_CONN_UDP ? returns || lb_port_yields_udp(env, d, d->other.conn.word, probe)
-					       : lb_port_yields_tcp(env, d, probe, returns)))
-		return false;
+	if (lb_conn_idle(d->other.conn.word, d->now) < lb_conn_timeout(env, 0, d->other.conn.word)) {
+		if (d->other.conn.word & LB_CONN_UDP) {
+			if (!returns && !lb_port_yields_udp(env, d, d->other.conn.word, probe))
+				return false;
+		} else if (!lb_port_yields_tcp(env, d, probe, returns)) {
+			return false;
+		}
+	}
 	return lb_conn_remove(env, d->other.index, d->other.conn.word);
 }
 
@@ -297,8 +325,9 @@ lb_cold int lb_port_renews(struct lb_env *env, struct lb_directed *d)
 	struct lb_conn *entry = env && d ? lb_env_conn(env, d->other.index) : (struct lb_conn *)0;
 	const uint64_t word = entry ? d->other.conn.word : 0;
 
-	if (!entry || !(word & LB_CONN_COUNTED) || lb_conn_server(word) != d->pick.server ||
-	    !(lb_conn_options(env, word) & LB_POOL_PER_DATAGRAM) || !lb_conn_is_mate(env, &d->flow.conn, &d->other.conn))
+	if (!entry || !(word & LB_CONN_COUNTED) || lb_conn_server(word) != d->pick.server)
+		return 0;
+	if (!(lb_conn_options(env, word) & LB_POOL_PER_DATAGRAM) || !lb_conn_is_mate(env, &d->flow.conn, &d->other.conn))
 		return 0;
 	return lb_conn_idle(word, d->now) <= 0 ||
 	       __sync_val_compare_and_swap(&entry->word, word, (uint64_t)d->now << 32 | (uint32_t)word) == word;

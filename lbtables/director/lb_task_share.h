@@ -23,8 +23,11 @@ lb_cold int lb_draws_task(struct lb_env *env, uint32_t ring, uint64_t draw)
 {
 	const struct lb_settings *settings = env ? lb_env_settings(env, ring) : (const struct lb_settings *)0;
 
-	return settings && (!LB_PEEK(settings->pool) || (LB_PEEK(settings->flags) & LB_SETTINGS_HINT_LOCAL) ||
-			    ((draw * 0x9e3779b97f4a7c15ULL >> 32) * LB_SHARE_ALL >> 32) + 1 < LB_PEEK(settings->task_share));
+	if (!settings)
+		return 0;
+	if (!LB_PEEK(settings->pool) || (LB_PEEK(settings->flags) & LB_SETTINGS_HINT_LOCAL))
+		return 1;
+	return ((draw * 0x9e3779b97f4a7c15ULL >> 32) * LB_SHARE_ALL >> 32) + 1 < LB_PEEK(settings->task_share);
 }
 
 /* For a client's packet whose lookup in d->flow has missed. With affinity, all flows of a client fall on the same side. */
@@ -39,6 +42,7 @@ lb_cold int lb_is_for_tasks(struct lb_env *env, struct lb_directed *d, uint32_t 
 	settings = lb_env_settings(env, d->ring);
 	config = lb_env_config(env);
 	pool = settings ? lb_env_pool(env, LB_PEEK(settings->pool)) : (struct lb_pool *)0;
+	/* Only a packet that begins a flow is drawn. An ICMP error or a later TCP segment may belong to a task's flow. */
 	return is_icmp || lb_open_adopts(d) || !config || !pool ||
 	       lb_draws_task(env, d->ring,
 			     lb_open_hash(env, config, pool, &d->flow.conn, LB_PEEK(pool->prefix) ? LB_POOL_HASH : LB_POOL_TURN));

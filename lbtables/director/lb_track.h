@@ -106,8 +106,11 @@ lb_inline bool lb_direct_may_be_stale(struct lb_env *env, const struct lb_direct
 	if (!(word & (LB_CONN_FIN_SERVER | LB_CONN_RESET)) || (word & (LB_CONN_UDP | LB_CONN_REPLY | LB_CONN_LOCAL)))
 		return false;
 	director = lb_env_director(env);
-	return director && LB_PEEK(director->awaits) && !d->opening && !lb_conn_is_open(word) &&
-	       (word & LB_CONN_ONE_WAY ? word & LB_CONN_DORMANT : lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED);
+	if (!director || !LB_PEEK(director->awaits))
+		return false;
+	if (d->opening || lb_conn_is_open(word))
+		return false;
+	return word & LB_CONN_ONE_WAY ? word & LB_CONN_DORMANT : lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;
 }
 
 /*
@@ -137,7 +140,9 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 			return LB_DIRECT_TRACK;
 		is_settled = word & LB_CONN_ESTABLISHED;
 	}
-	if ((is_settled && lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0) || lb_direct_note(env, d))
+	if (is_settled && lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0)
+		return onward;
+	if (lb_direct_note(env, d))
 		return onward;
 	return onward == LB_DIRECT_TO_CLIENT ? lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE) : LB_DIRECT_SKIP;
 }
@@ -199,6 +204,7 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	reply = d->flow.conn.word & LB_CONN_REPLY;
 	action = lb_track_numbers(env, d);
+	/* These three leave the flow's state as it is. A skipped reply still goes to its client. */
 	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_DROP || action == LB_DIRECT_RESET)
 		return action == LB_DIRECT_SKIP ? LB_DIRECT_TO_CLIENT : action == LB_DIRECT_RESET ? lb_direct_reset(d) : action;
 	if (action == LB_DIRECT_OPEN && !lb_conn_remove(env, d->flow.index, d->flow.conn.word))
@@ -206,6 +212,7 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 	/* A turned reply is no packet of either direction. */
 	if (action != LB_DIRECT_OPEN && (reply != !!(d->flow.conn.word & LB_CONN_REPLY) || lb_direct_note(env, d)))
 		return action != LB_DIRECT_EDIT || lb_segment_finish(env, hook, &d->segment) ? action : LB_DIRECT_DROP;
+	/* The flow has ended, so a request opens another. Its header is read again, because the copy may have been edited. */
 	if (reply || !lb_segment_read(env, hook, &d->segment))
 		return LB_DIRECT_DROP;
 	d->state = lb_direct_state(d->segment.tcp[LB_TCP_FLAGS], 0);
