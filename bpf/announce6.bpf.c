@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only
-/* Neighbour discovery and the nodes' messages for announced addresses. Their tc filters exist only while an IPv6 address is announced. */
+/*
+ * Neighbour discovery and the nodes' messages for announced addresses.
+ * Their tc filters exist only while an IPv6 address is announced.
+ */
 #include "bpf/announce.h"
 
 struct {

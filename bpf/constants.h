@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_BPF_CONSTANTS_H
 #define FL_BPF_CONSTANTS_H
-/* The driver sets these before it loads a program (dataplane/kernel/load/object.c), and the verifier removes the code that is off. */
+/*
+ * The driver sets these before it loads a program (dataplane/kernel/load/object.c), and the verifier removes the code that is off.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 

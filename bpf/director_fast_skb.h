@@ -28,7 +28,9 @@ static __always_inline void fl_skb_checksum_fast(struct __sk_buff *skb, const st
 		lb_store16(field, lb_csum_apply(check, v->port_diff));
 }
 
-/* An action of tc, FL_NOT_DIRECTED or FL_SKB_UNDECIDED. Or FL_DIRECT_OPEN: lb_direct_syn may go on. Inlined, it is a sixth faster. */
+/*
+ * An action of tc, FL_NOT_DIRECTED or FL_SKB_UNDECIDED. Or FL_DIRECT_OPEN: lb_direct_syn may go on. Inlined, it is a sixth faster.
+ */
 static __always_inline int fl_direct_fast_skb(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);

@@ -132,7 +132,9 @@ static __always_inline void fl_held_send(struct __sk_buff *skb, const struct lb_
 	}
 }
 
-/* Sends the frame, a first fragment, and then the held fragments of its datagram out by an interface. The caller drops the frame. */
+/*
+ * Sends the frame, a first fragment, and then the held fragments of its datagram out by an interface. The caller drops the frame.
+ */
 lb_global int fl_release(struct __sk_buff *skb, const struct lb_fragment_key *datagram, uint32_t ifindex, uint32_t saddr_be)
 {
 	if (!datagram)

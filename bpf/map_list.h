@@ -69,7 +69,8 @@ struct fl_encryption_status {
 	X(FLOWS, fl_flows, TABLE, uint32_t, struct lb_flow_bucket, LB_FLOW_BUCKETS_DEFAULT, GROWS(FLOWS, FLOWS), RARELY) \
 	X(FRAGMENTS, fl_fragments, LRU, struct lb_fragment_key, struct lb_fragment, LB_FRAGMENTS_DEFAULT, KEPT, NEVER) \
 	X(ALIASES, fl_aliases, LRU, struct lb_alias_key, struct lb_alias, LB_ALIASES_DEFAULT, GROWS(NETWORKS, NOTHING), NEVER) \
-	X(BACKEND_STATS, fl_backend_stats, PER_CPU, uint32_t, struct lb_backend_counters, FL_BACKEND_ENTRIES, GROWS(BACKENDS, COUNTERS), NEVER) \
+	X(BACKEND_STATS, fl_backend_stats, PER_CPU, uint32_t, struct lb_backend_counters, FL_BACKEND_ENTRIES, \
+	  GROWS(BACKENDS, COUNTERS), NEVER) \
 	X(TASK_STATS, fl_task_stats, PER_CPU, uint32_t, struct lb_task_counters, LB_TASKS_MAX, GROWS(TASKS, COUNTERS), NEVER) \
 	X(SAMPLES, fl_samples, RING, void, void, 1 << 18, KEPT, NEVER) \
 	X(ACCESS, fl_access, TABLE, uint32_t, struct lb_access, LB_ACCESS_ROWS, GROWS(ACCESS, BYTES), FRONT_AWAKE) \
@@ -78,21 +79,26 @@ struct fl_encryption_status {
 	X(BINDINGS, fl_bindings, TABLE, uint32_t, struct lb_flow_bucket, LB_BINDING_BUCKETS, GROWS(BINDINGS, CACHE), RARELY) \
 	X(FLOODS, fl_floods, TABLE, uint32_t, struct lb_floods, 1, KEPT, NEVER) \
 	X(SYN_TIMES, fl_syn_times, TABLE, uint32_t, struct lb_syn_times, 1, KEPT, NEVER) \
-	X(NO_ALIAS, fl_no_alias, ARRAY, uint32_t, uint32_t, 1, KEPT, NEVER) /* not 0: fl_aliases, which only 0.1.0 fills, is empty */ \
+	/* not 0: fl_aliases, which only 0.1.0 fills, is empty */ \
+	X(NO_ALIAS, fl_no_alias, ARRAY, uint32_t, uint32_t, 1, KEPT, NEVER) \
 	X(SPILL, fl_spill, HASH, struct lb_spill_key, uint64_t, LB_SPILL_DEFAULT, GROWS(FLOWS, KEYS), NEVER) \
 	X(MARKS, fl_marks, ARRAY, uint32_t, uint64_t, LB_MARKS, KEPT, NEVER) \
-	X(REDIRECTS, fl_redirects, ARRAY, uint32_t, struct lb_redirect_bucket, LB_REDIRECT_BUCKETS, GROWS(REDIRECTS, CACHE), NEVER) \
+	X(REDIRECTS, fl_redirects, ARRAY, uint32_t, struct lb_redirect_bucket, LB_REDIRECT_BUCKETS, \
+	  GROWS(REDIRECTS, CACHE), NEVER) \
 	X(OUTGOING, fl_outgoing, HASH, struct fl_outgoing_key, uint32_t, FL_OUTGOING_MAX, GROWS(OUTGOING, KEYS), NEVER) \
 	X(SIZES, fl_sizes, ARRAY, uint32_t, struct fl_sizes, 1, KEPT, NEVER) \
 	X(COUNTERS, fl_counters, PER_CPU, uint32_t, struct fl_counters, 1, KEPT, NEVER) \
-	X(TASK_OUTCOMES, fl_task_outcomes, PER_CPU, uint32_t, struct lb_outcome_counters, LB_TASKS_MAX, GROWS(TASKS, COUNTERS), NEVER) \
+	X(TASK_OUTCOMES, fl_task_outcomes, PER_CPU, uint32_t, struct lb_outcome_counters, LB_TASKS_MAX, \
+	  GROWS(TASKS, COUNTERS), NEVER) \
 	X(PATHS, fl_paths, HASH, uint32_t, uint32_t, LB_PATHS_MAX, UNPINNED, NEVER) /* struct lb_path by VTEP */ \
-	X(FILLED, fl_filled, ARRAY, uint32_t, uint32_t, 1, UNPINNED, NEVER) /* a bit for each slot of fl_ipv6_tc that has a program */ \
+	/* a bit for each slot of fl_ipv6_tc that has a program */ \
+	X(FILLED, fl_filled, ARRAY, uint32_t, uint32_t, 1, UNPINNED, NEVER) \
 	X(CPU, fl_cpu, PER_CPU, uint32_t, struct fl_cpu, 1, UNPINNED, NEVER)
 
 /* Overlay networks, for tc and the socket hooks. */
 #define FL_OVERLAY_MAPS(X) \
-	X(ENDPOINTS, fl_endpoints, HASH, struct lb_endpoint_key, struct lb_endpoint, LB_ENDPOINTS_MAX, GROWS(NETWORKS, NOTHING), NEVER) \
+	X(ENDPOINTS, fl_endpoints, HASH, struct lb_endpoint_key, struct lb_endpoint, LB_ENDPOINTS_MAX, \
+	  GROWS(NETWORKS, NOTHING), NEVER) \
 	X(LINKS, fl_links, HASH, uint32_t, struct lb_link, LB_LINKS_MAX, GROWS(NETWORKS, NOTHING), NEVER) \
 	X(MEMBERS, fl_members, HASH, struct lb_member_key, uint32_t, LB_MEMBERS_MAX, GROWS(NETWORKS, NOTHING), NEVER) \
 	X(SUBNETS, fl_subnets, TRIE, struct lb_subnet_key, uint32_t, LB_SUBNETS_MAX, KEPT, NEVER) \
@@ -101,7 +107,8 @@ struct fl_encryption_status {
 
 /* For tc alone. A growth renews the program arrays, because old programs must not call new ones, which use other tables. */
 #define FL_TC_MAPS(X) \
-	X(VIP_FLOWS, fl_vip_flows, HASH, struct lb_vip_key, struct lb_vip_entry, LB_VIP_ENTRIES_MAX, GROWS(NETWORKS, NOTHING), NEVER) \
+	X(VIP_FLOWS, fl_vip_flows, HASH, struct lb_vip_key, struct lb_vip_entry, LB_VIP_ENTRIES_MAX, \
+	  GROWS(NETWORKS, NOTHING), NEVER) \
 	X(VIP_QUEUE, fl_vip_queue, QUEUE, void, struct lb_vip_key, LB_VIP_QUEUE_MAX, GROWS(NETWORKS, NOTHING), NEVER) \
 	X(VIP_DIRECT, fl_vip_direct, ARRAY, uint32_t, uint32_t, LB_VIP_DIRECT_SLOTS, GROWS(NETWORKS, NOTHING), NEVER) \
 	X(HAIRPINS, fl_hairpins, ARRAY, uint32_t, struct lb_hairpin, LB_HAIRPIN_SLOTS, KEPT, NEVER) \
@@ -130,8 +137,10 @@ struct fl_encryption_status {
 	X(CONNS, fl_conns, TABLE, uint32_t, struct lb_conn, FL_CONN_ENTRIES, GROWS(CONNS, FLOWS), LARGE_AWAKE) \
 	X(SERVER_LOADS, fl_server_loads, TABLE, uint32_t, uint64_t, LB_SERVERS_MAX, RENEWED(CONNS, FLOWS), ALWAYS) \
 	X(DIRECTOR, fl_director, TABLE, uint32_t, struct lb_director, 1, RENEWED(CONNS, BYTES), ALWAYS) \
-	X(SERVER_STATS, fl_server_stats, PER_CPU, uint32_t, struct lb_task_counters, LB_SERVERS_MAX, GROWS(SERVERS, COUNTERS), NEVER) \
-	X(SERVER_OUTCOMES, fl_server_outcomes, PER_CPU, uint32_t, struct lb_outcome_counters, LB_SERVERS_MAX, GROWS(SERVERS, COUNTERS), NEVER)
+	X(SERVER_STATS, fl_server_stats, PER_CPU, uint32_t, struct lb_task_counters, LB_SERVERS_MAX, \
+	  GROWS(SERVERS, COUNTERS), NEVER) \
+	X(SERVER_OUTCOMES, fl_server_outcomes, PER_CPU, uint32_t, struct lb_outcome_counters, LB_SERVERS_MAX, \
+	  GROWS(SERVERS, COUNTERS), NEVER)
 
 /* From the node's first IPv6 frontend or network until a detach. */
 #define FL_IPV6_MAPS(X) \

@@ -2,7 +2,8 @@
 #ifndef FL_BPF_PROGRAM_LIST_H
 #define FL_BPF_PROGRAM_LIST_H
 /*
- * Every program on a packet's path, one row each. The driver loads, replaces and removes them by it (dataplane/kernel/load/loader.h).
+ * Every program on a packet's path, one row each.
+ * The driver loads, replaces and removes them by it (dataplane/kernel/load/loader.h).
  *
  *   X(id, name, object, place, features)
  *
@@ -50,7 +51,8 @@
 	X(XDP_STEER, fl_uplink_steer, xdp, HOOK(XDP), FOR_FIRST_USE) \
 	/* A program in libxdp's dispatcher lacks the flag for multi-buffer frames, and its callee must too. */ \
 	X(XDP_DIRECT6, fl_direct6, director_xdp6, SLOT(IPV6_XDP, FL_IPV6_DIRECTOR), FOR_SERVERS6 | FOR_XDP_ALONE) \
-	X(DISPATCHED_DIRECT6, fl_direct6_dispatched, director_xdp6, SLOT(IPV6_XDP, FL_IPV6_DIRECTOR), FOR_SERVERS6 | FOR_XDP_DISPATCHED) \
+	X(DISPATCHED_DIRECT6, fl_direct6_dispatched, director_xdp6, SLOT(IPV6_XDP, FL_IPV6_DIRECTOR), \
+	  FOR_SERVERS6 | FOR_XDP_DISPATCHED) \
 	X(XDP6, fl_uplink6, xdp6, SLOT(IPV6_XDP, FL_IPV6_UPLINK), FOR_IPV6 | FOR_XDP_ALONE) \
 	X(DISPATCHED6, fl_uplink6_dispatched, xdp6, SLOT(IPV6_XDP, FL_IPV6_UPLINK), FOR_IPV6 | FOR_XDP_DISPATCHED)
 /* clang-format on */

@@ -248,10 +248,10 @@ int mesh_parts_set_pool(struct lb_director_tables *t, const struct dp_service *s
 	case -EINVAL:
 		return error_set(error, pool, "service %s lists a server twice", s->name);
 	case -EMFILE:
-		return error_set(
-		    error, pool,
-		    "service %s does not fit: a node takes %d services with %d servers in all, and removed ones count until their flows end",
-		    s->name, LB_POOLS_MAX - 1, LB_SERVERS_MAX - 1);
+		return error_set(error, pool,
+				 "service %s does not fit: a node takes %d services with %d servers in all, "
+				 "and removed ones count until their flows end",
+				 s->name, LB_POOLS_MAX - 1, LB_SERVERS_MAX - 1);
 	case -ENOSPC:
 		return error_set(error, pool,
 				 "service %s does not fit into the tables; lower its ring_size, or raise limits.slots and "

@@ -26,7 +26,10 @@ struct director_service mesh_parts_pool(const struct dp_service *service);
 uint64_t mesh_parts_pool_digest(const struct dp_service *service);
 /* The options of a service with servers, without those that only the director follows. */
 struct balancing mesh_parts_beside_servers(const struct dp_service *service);
-/* If the usual rings of servers exceed limits.slots, or its default, each gets a size by its number of servers, and the result is true. */
+/*
+ * If the usual rings of servers exceed limits.slots, or its default, each gets a size by its number of
+ * servers, and the result is true.
+ */
 bool mesh_parts_size_rings(struct dp_service *services, uint32_t count, uint64_t slots);
 /* BALANCING_IPV* of all of a service's ports. */
 uint8_t mesh_parts_families(const struct dp_mesh *mesh, const struct dp_service *service);

@@ -121,9 +121,9 @@ static int compare(struct call *call, struct error *error)
 	if (read_running(call->run_dir, &running, &overrides, error) || balancer_read_file(call->file, &file, error))
 		return error->code;
 	if (!call->is_dry_run)
-		return error_set(
-		    error, -EINVAL,
-		    "static mode runs the file that it was started with; replace that one and run `fairlead reload`, or add --dry-run");
+		return error_set(error, -EINVAL,
+				 "static mode runs the file that it was started with; "
+				 "replace that one and run `fairlead reload`, or add --dry-run");
 	if (control_ask(call->run_dir, (const char *[]){"node"}, 1, &node))
 		return error_set(error, node.code, "%s", node.message);
 	text = json_dumps(file, JSON_ENCODE_ANY);

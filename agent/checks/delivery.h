@@ -2,8 +2,9 @@
 #ifndef FL_AGENT_CHECKS_DELIVERY_H
 #define FL_AGENT_CHECKS_DELIVERY_H
 /*
- * The second step of a check of a dr, ipip or gue server: does it take packets for the service's addresses? The node sends a SYN, or the
- * check's datagram, as the data plane would. The answer comes from an address that the node may have too, so its kernel would drop it.
+ * The second step of a check of a dr, ipip or gue server: does it take packets for the service's addresses?
+ * The node sends a SYN, or the check's datagram, as the data plane would.
+ * The answer comes from an address that the node may have too, so its kernel would drop it.
  * A packet socket reads it instead.
  */
 #include "agent/checks/attempt.h"

@@ -4,7 +4,9 @@
 #include <limits.h>
 #include <unistd.h>
 
-/* The margins are those of keepalived. Until the first verdict there is none, and all servers together are always enough to return. */
+/*
+ * The margins are those of keepalived. Until the first verdict there is none, and all servers together are always enough to return.
+ */
 bool check_quorum_judge(struct check_link *service)
 {
 	const enum check_state before = service->quorum_state;

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_AGENT_DAEMON_LISTENERS_H
 #define FL_AGENT_DAEMON_LISTENERS_H
-/* Opens the TCP listeners that a cluster's daemon can serve its clients without, and retries those that must wait. On the loop's thread. */
+/*
+ * Opens the TCP listeners that a cluster's daemon can serve its clients without, and retries those that must wait.
+ * On the loop's thread.
+ */
 #include <uv.h>
 
 #include "agent/metrics/binder.h"

@@ -2,8 +2,8 @@
 #ifndef FL_AGENT_METRICS_BINDER_H
 #define FL_AGENT_METRICS_BINDER_H
 /*
- * Opens the listeners that a daemon's clients do not need, such as the metrics. A taken port, a missing address or a damaged file may
- * pass, so a daemon that serves clients warns of it, goes on, and tries again. For one thread, whose loop has the timer.
+ * Opens the listeners that a daemon's clients do not need, such as the metrics. A taken port, a missing address or a damaged file
+ * may pass, so a daemon that serves clients warns of it, goes on, and tries again. For one thread, whose loop has the timer.
  */
 #include <stdbool.h>
 #include <stddef.h>

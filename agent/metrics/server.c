@@ -258,7 +258,9 @@ static bool transmit(struct client *client)
 	return !shutdown(client->fd, SHUT_WR);
 }
 
-/* With every place taken, a client that has its response, sends no request or has stalled makes room. NULL: all are being answered. */
+/*
+ * With every place taken, a client that has its response, sends no request or has stalled makes room. NULL: all are being answered.
+ */
 static struct client *find_place(struct metrics_server *server)
 {
 	struct client *oldest = NULL, *stalled = NULL;

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_ANNOUNCE_FILTER_H
 #define FL_DATAPLANE_ANNOUNCE_FILTER_H
-/* The tc filters for ARP, IPv6 and the nodes' messages, in front of the data plane's. libbpf makes only filters for all protocols. */
+/*
+ * The tc filters for ARP, IPv6 and the nodes' messages, in front of the data plane's. libbpf makes only filters for all protocols.
+ */
 #include <stdbool.h>
 #include <stdint.h>
 

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_ANNOUNCE_OFFERS_H
 #define FL_DATAPLANE_ANNOUNCE_OFFERS_H
-/* Which of an announced address's services this node can serve. A draining backend counts, because its connections need the address. */
+/*
+ * Which of an announced address's services this node can serve.
+ * A draining backend counts, because its connections need the address.
+ */
 #include "dataplane/announce/list.h"
 #include "dataplane/announce/pinned.h"
 

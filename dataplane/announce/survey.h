@@ -2,7 +2,8 @@
 #ifndef FL_DATAPLANE_ANNOUNCE_SURVEY_H
 #define FL_DATAPLANE_ANNOUNCE_SURVEY_H
 /*
- * While a standby bids, it pings the default routers and some servers, and its bid tells how many of them have left a ping unanswered.
+ * While a standby bids, it pings the default routers and some servers, and its bid tells how many of them
+ * have left a ping unanswered.
  * A witness gets too few probes to show a partial or a fresh loss, because switches limit ARP. A machine that is dead, or ignores
  * pings, counts against all bidders alike.
  */

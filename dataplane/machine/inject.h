@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_MACHINE_INJECT_H
 #define FL_DATAPLANE_MACHINE_INJECT_H
-/* Sends a TCP segment or a UDP datagram with any addresses, by the kernel's routes or as the data plane would send it to a server. */
+/*
+ * Sends a TCP segment or a UDP datagram with any addresses, by the kernel's routes or as the data plane would send it to a server.
+ */
 #include "lbtables/ip_address.h"
 
 enum { INJECT_PAYLOAD_MAX = 1024 };

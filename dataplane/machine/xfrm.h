@@ -23,7 +23,9 @@ void xfrm_close(struct xfrm *xfrm); /* a closed one is fine */
 int xfrm_fd(const struct xfrm *xfrm);
 /* Has a policy changed since the last call? Does not block. */
 bool xfrm_heard(struct xfrm *xfrm);
-/* Adds the policies for AF_INET or AF_INET6 to *out, unsorted. A policy that changes meanwhile may be missing; xfrm_heard is then true at
- * once. 0 or a negative errno. */
+/*
+ * Adds the policies for AF_INET or AF_INET6 to *out, unsorted.
+ * A policy that changes meanwhile may be missing; xfrm_heard is then true at once. 0 or a negative errno.
+ */
 int xfrm_read(struct xfrm *xfrm, int family, struct policies *out);
 #endif

@@ -200,8 +200,8 @@ static void take_frame(struct sync_peers *all, struct sync_peer *p, const struct
 }
 
 /*
- * BBR can keep a connection slow long after a lossy spell, and such a channel neither catches up nor times out. Reno recovers within
- * a few round trips, and every kernel has it. Accepted sockets inherit it.
+ * BBR can keep a connection slow long after a lossy spell, and such a channel neither catches up nor times out.
+ * Reno recovers within a few round trips, and every kernel has it. Accepted sockets inherit it.
  */
 static void choose_congestion_control(int fd)
 {

@@ -200,8 +200,8 @@ static void beat(struct election *e, const struct lb_announced *entry)
 }
 
 /*
- * Switches with ARP inspection limit a port's rate, so the addresses of a link take turns. A probe finds foreign machines and second
- * holders, and its digest confirms the other addresses.
+ * Switches with ARP inspection limit a port's rate, so the addresses of a link take turns.
+ * A probe finds foreign machines and second holders, and its digest confirms the other addresses.
  */
 static void tick_link(struct election *e, const struct witness_link *link)
 {

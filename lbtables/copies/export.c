@@ -34,8 +34,8 @@ static enum urgency urgency_of_counted(uint64_t word, int32_t idle, enum copies_
 }
 
 /*
- * Was the last copy of this UDP flow sent just after a takeover? The former holder may have opened one for the same client, and have had
- * a reply that it could not deliver. Only a later time tells the peers which of the two lives.
+ * Was the last copy of this UDP flow sent just after a takeover? The former holder may have opened one for the same client, and
+ * have had a reply that it could not deliver. Only a later time tells the peers which of the two lives.
  */
 static bool may_have_rival(const struct copies *c, const struct copy_note *note, uint64_t word)
 {

@@ -295,7 +295,9 @@ static bool merge(struct import *i, enum copy_result *result)
 	return true;
 }
 
-/* If the flow has only expired there and this node still forwards it, it sends it anew, because a third node may have removed it. */
+/*
+ * If the flow has only expired there and this node still forwards it, it sends it anew, because a third node may have removed it.
+ */
 static void take_gone(struct import *i, uint32_t age_ms)
 {
 	const bool has_closed = (i->copy->flags & LB_CONN_ESTABLISHED) && (i->copy->flags & LB_CONN_CLOSING);

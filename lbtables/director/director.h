@@ -79,8 +79,8 @@ uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const
 /* Removes the servers of all pools but these. keep: a bit for each of LB_POOLS_MAX. */
 void director_keep(struct lb_director_tables *t, const uint64_t *keep);
 /*
- * For tables that cannot hold the old and the new state at once. The first removes the servers that a service is about to lose, and a
- * ring that is about to change its size, and returns the pool or 0. The second joins the free cells.
+ * For tables that cannot hold the old and the new state at once. The first removes the servers that a service is about to lose, and
+ * a ring that is about to change its size, and returns the pool or 0. The second joins the free cells.
  */
 uint32_t director_shed(struct lb_director_tables *t, const struct director_service *service);
 void director_compact(struct lb_director_tables *t);

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_LBTABLES_DIRECTOR_LB_DATAGRAM_H
 #define FL_LBTABLES_DIRECTOR_LB_DATAGRAM_H
-/* What a flow keeps of single datagrams: the ports of fragments, the IP IDs of a shared source, and the requests that await a reply. */
+/*
+ * What a flow keeps of single datagrams: the ports of fragments, the IP IDs of a shared source, and the
+ * requests that await a reply.
+ */
 #include "lbtables/director/lb_conn.h"
 #include "lbtables/mesh/lb_uplink.h"
 

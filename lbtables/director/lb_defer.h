@@ -4,8 +4,9 @@
 /*
  * The packets that a node leaves to another node, or to that node's copies.
  *
- * A router or a server may go on sending to a former holder. That node cannot trust its flows: they lag, or have stopped with its daemon,
- * and the holder gives their source ports to other clients. So a standby relays such packets, as if their sender had followed.
+ * A router or a server may go on sending to a former holder. That node cannot trust its flows: they lag, or have stopped with its
+ * daemon, and the holder gives their source ports to other clients. So a standby relays such packets, as if their sender had
+ * followed.
  *
  * The successor in turn cannot tell a UDP flow's first datagram from a later one. So it opens none until it has the last copies.
  * It does so only where servers reply, because nobody else repeats a dropped datagram.
@@ -69,7 +70,10 @@ lb_inline bool lb_pool_needs_no_copies(struct lb_env *env, uint32_t id)
 	return pool6 && !LB_PEEK(pool6->source_count);
 }
 
-/* For a client's packet that has no flow, with d->target_port_be. A flow that ends with its first datagram or reply has no later one. */
+/*
+ * For a client's packet that has no flow, with d->target_port_be.
+ * A flow that ends with its first datagram or reply has no later one.
+ */
 lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;

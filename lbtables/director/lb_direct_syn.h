@@ -149,7 +149,10 @@ lb_cold int lb_direct_syn_first(struct lb_env *env, struct lb_directed *d)
 	return prepared && lb_direct_syn_adds(env, director, d) ? LB_DIRECT_TO_SERVER : action;
 }
 
-/* After lb_direct_syn_describe. Returns as lb_open, or LB_DIRECT_UNDECIDED if the SYN has a flow already, or may be a task's or the holder's. */
+/*
+ * After lb_direct_syn_describe.
+ * Returns as lb_open, or LB_DIRECT_UNDECIDED if the SYN has a flow already, or may be a task's or the holder's.
+ */
 lb_inline int lb_direct_syn(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
 	const int action = lb_direct_syn_first(env, d);

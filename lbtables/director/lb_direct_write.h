@@ -119,7 +119,9 @@ lb_inline void lb_direct_count(struct lb_env *env, const struct lb_directed *d, 
 	}
 }
 
-/* Counts and translates an IPv4 packet that keeps its family, if lb_direct_fast could take it. The rest is as for lb_direct_write. */
+/*
+ * Counts and translates an IPv4 packet that keeps its family, if lb_direct_fast could take it. The rest is as for lb_direct_write.
+ */
 lb_inline void lb_direct_forward_fast(struct lb_env *env, const struct lb_ip *p, struct lb_directed *d, bool reply, uint32_t hop,
 				      struct lb_verdict *v)
 {

@@ -108,7 +108,10 @@ enum {
 	LB_POOL_NO_HAIRPIN = 1 << 6,
 };
 enum { LB_POOL_BY_ARP = 1 << 7 }; /* the nodes announce each of its addresses so */
-/* Nodes that use the same sources divide their ports, so that no two give out the same. The options' top byte has this node's share. */
+/*
+ * Nodes that use the same sources divide their ports, so that no two give out the same.
+ * The options' top byte has this node's share.
+ */
 enum { LB_POOL_SHARE_SHIFT = 8, LB_POOL_LAST_SHARE_SHIFT = 12, LB_POOL_SHARES_MAX = 16 };
 
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */

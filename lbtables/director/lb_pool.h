@@ -7,7 +7,9 @@
 
 enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4, LB_POOL_STEP = 8 };
 
-/* Closed one-way flows linger 13 times as long as others. At full weight they would send all clients to a new server for minutes. */
+/*
+ * Closed one-way flows linger 13 times as long as others. At full weight they would send all clients to a new server for minutes.
+ */
 lb_inline uint64_t lb_pool_inactive(const struct lb_server *server, uint64_t flows)
 {
 	const uint64_t inactive = (int64_t)flows > 0 ? flows >> 32 : 0;

@@ -39,7 +39,9 @@ lb_cold int lb_record_find(struct lb_env *env, struct lb_directed *d, uint32_t k
 	return env && d && lb_record_lookup(env, d, kind);
 }
 
-/* The same, but it adds a missing one. Both directions may do so at once. Linux 6.1 loses track of a narrow counter on the stack. */
+/*
+ * The same, but it adds a missing one. Both directions may do so at once. Linux 6.1 loses track of a narrow counter on the stack.
+ */
 lb_cold int lb_record_make(struct lb_env *env, struct lb_directed *d, uint32_t kind)
 {
 	int claim = LB_CLAIM_RACE;

@@ -10,7 +10,9 @@
 
 enum { LB_SHARE_ALL = 10000 };
 
-/* A service that loses its pool gets its new settings just before its new port word. They have no pool, or a list of local tasks. */
+/*
+ * A service that loses its pool gets its new settings just before its new port word. They have no pool, or a list of local tasks.
+ */
 lb_inline bool lb_ring_has_tasks(struct lb_env *env, uint32_t ring)
 {
 	const struct lb_settings *settings = lb_env_settings(env, ring);

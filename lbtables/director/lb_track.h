@@ -97,7 +97,10 @@ lb_inline bool lb_direct_is_cut_off(struct lb_env *env, uint64_t word)
 	return server && LB_PEEK(server->state) == LB_SERVER_DOWN && (lb_conn_options(env, word) & LB_POOL_RESETS);
 }
 
-/* May a client's packet for this closed flow belong to a later connection, which a peer has opened? A closed one-way copy is dormant. */
+/*
+ * May a client's packet for this closed flow belong to a later connection, which a peer has opened?
+ * A closed one-way copy is dormant.
+ */
 lb_inline bool lb_direct_may_be_stale(struct lb_env *env, const struct lb_directed *d)
 {
 	const uint64_t word = d->flow.conn.word;

@@ -2,8 +2,8 @@
 #ifndef FL_LBTABLES_MESH_LB_FAST6_H
 #define FL_LBTABLES_MESH_LB_FAST6_H
 /*
- * lb_entry_fast.h, lb_task_fast.h and lb_open_fast.h for IPv6 without extension headers: the same result as lb_uplink6, or none. They do
- * not fill this CPU's lb_packet6, so they leave ports with access rules or source options to the whole decision.
+ * lb_entry_fast.h, lb_task_fast.h and lb_open_fast.h for IPv6 without extension headers: the same result as lb_uplink6, or none.
+ * They do not fill this CPU's lb_packet6, so they leave ports with access rules or source options to the whole decision.
  */
 #include "lbtables/mesh/lb_open_fast.h"
 #include "lbtables/mesh/lb_uplink6.h"

@@ -2,8 +2,9 @@
 #ifndef FL_LBTABLES_RULES_RAMP_H
 #define FL_LBTABLES_RULES_RAMP_H
 /*
- * Slow start: which step of its ramp each backend has reached. A pass names the services and their backends that take connections, and
- * is compared with the one before. A service's first pass starts no ramp, and so neither does a restart. Pure; it begins as zeros.
+ * Slow start: which step of its ramp each backend has reached. A pass names the services and their backends that take connections,
+ * and is compared with the one before. A service's first pass starts no ramp, and so neither does a restart. Pure; it begins as
+ * zeros.
  */
 #include "lbtables/rules/balancing.h"
 

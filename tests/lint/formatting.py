@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
 Formats the C code that format_test.py checks: files added since 6699dbd as a whole, and in older files the lines that have
-changed since c1a4dab5. A file that `git mv` has moved keeps its age.
+changed since c1a4dab5. A file that `git mv` has moved keeps its age. It then lists those lines that are still too wide:
+clang-format breaks no comment and no string.
 """
 import argparse
 import concurrent.futures
@@ -19,6 +20,8 @@ BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 CLANG_FORMAT = "clang-format-19"  # Debian 12 and 13 have it; other versions lay some code out differently
 FILES_SINCE, LINES_SINCE = "6699dbd", "c1a4dab5"
 BATCH, ROUNDS_MAX = 50, 10
+COLUMNS_MAX, TAB_COLUMNS = 132, 8  # as in .clang-format
+TOO_WIDE = f"break these lines to {COLUMNS_MAX} columns by hand; split a message at a clause's end, so that grep finds its parts"
 
 
 class Formatter:
@@ -51,14 +54,25 @@ class Formatter:
             fixed.update(faults)
         raise SystemExit(f"{CLANG_FORMAT} does not settle on a layout for {' '.join(faults)}")
 
+    def wide_lines(self):
+        """PATH:LINE of each new line over the width."""
+        found = []
+        for name, ranges in sorted(self._scope().items()):
+            for number, line in enumerate((self._root / name).read_text(encoding="utf-8").split("\n"), 1):
+                if len(line.expandtabs(TAB_COLUMNS)) <= COLUMNS_MAX:
+                    continue
+                if not ranges or any(first <= number <= last for first, last in ranges):
+                    found.append(f"{name}:{number}")
+        return found
+
     def _scope(self):
-        """{path: clang-format's options for its new lines; none for a whole file}"""
+        """{path: [(first, last)] of its new lines; empty for a whole file}"""
         sources = sorted(name for name in history.files(self._root) if name.endswith((".c", ".h")))
         changed = set(history.git(self._root, "diff", "--name-only", "--no-renames", self._lines_since).splitlines())
         scope = {name: [] for name in sources if name not in self._origins}
         for name in changed.intersection(sources, self._origins):
             if ranges := history.changed_lines(self._root, self._lines_since, self._origins[name], name):
-                scope[name] = [f"--lines={first}:{last}" for first, last in ranges]
+                scope[name] = ranges
         return scope
 
     def _run(self, options, scope):
@@ -66,11 +80,15 @@ class Formatter:
         def call(words):
             return subprocess.check_output([CLANG_FORMAT, *options, *words], cwd=self._root, stderr=subprocess.STDOUT, text=True)
         whole = [name for name, lines in scope.items() if not lines]
-        calls = [whole[i:i + BATCH] for i in range(0, len(whole), BATCH)] + [[*lines, name] for name, lines in scope.items() if lines]
+        calls = [whole[i:i + BATCH] for i in range(0, len(whole), BATCH)]
+        calls += [[*(f"--lines={first}:{last}" for first, last in lines), name] for name, lines in scope.items() if lines]
         with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
             return "".join(pool.map(call, calls))
 
 
 if __name__ == "__main__":
     argparse.ArgumentParser(description=__doc__).parse_args()
-    print(f"{len(Formatter().fix())} files changed")
+    formatter = Formatter()
+    print(f"{len(formatter.fix())} files changed")
+    if wide := formatter.wide_lines():
+        raise SystemExit("\n".join([f"{TOO_WIDE}:", *wide]))

@@ -20,7 +20,9 @@
 bool serving_includes(json_t *answers, const Fl__Node *node, const Fl__Service *service, const char **held);
 /* Whether the machine has joined again, and has answered under its new ID. */
 bool serving_has_rejoined(const struct store_view *view, json_t *answers, const Fl__Node *node);
-/* The VTEP of a machine that is no member and holds one of the service's addresses, or NULL. service NULL: any address. The result and
- * *held are borrowed from answers. */
+/*
+ * The VTEP of a machine that is no member and holds one of the service's addresses, or NULL. service NULL: any address.
+ * The result and *held are borrowed from answers.
+ */
 const char *serving_find_outsider(const struct store_view *view, json_t *answers, const Fl__Service *service, const char **held);
 #endif

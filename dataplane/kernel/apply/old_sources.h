@@ -22,7 +22,9 @@ void old_sources_keep(struct old_sources *old, const struct lb_tables *tables, c
 /* Once a second. True: one has lost its last flow, so apply again. */
 bool old_sources_work(struct old_sources *old, struct xdp_maps *maps);
 
-/* Is the entry at this index a client's, of one of these pools, and may replies still come? Then it returns the server, else NULL. */
+/*
+ * Is the entry at this index a client's, of one of these pools, and may replies still come? Then it returns the server, else NULL.
+ */
 const struct lb_server *old_sources_read_flow(const struct lb_tables *tables, const uint64_t pools[LB_POOLS_MAX / 64],
 					      uint32_t index, struct director_ends *ends);
 #endif

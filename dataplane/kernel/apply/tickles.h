@@ -3,8 +3,8 @@
 #define FL_DATAPLANE_KERNEL_APPLY_TICKLES_H
 /*
  * Ends the idle connections of a server that is down, for "on_down": "reset". A reset needs the exact sequence number (RFC 5961),
- * which the node does not keep. So it sends each side an ACK with wrong numbers. That side answers with the right ones, and the data
- * plane turns the answer into a reset.
+ * which the node does not keep. So it sends each side an ACK with wrong numbers.
+ * That side answers with the right ones, and the data plane turns the answer into a reset.
  */
 #include "lbtables/lb_tables.h"
 

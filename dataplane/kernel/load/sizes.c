@@ -248,6 +248,17 @@ int sizes_check_limits(const struct dp_options *o, const struct dp_mesh *mesh, s
 	return 0;
 }
 
+static uint32_t entries_to_load(const char *pin_dir, const struct dp_options *o, enum xdp_map map, uint8_t halvings)
+{
+	const uint32_t pinned = pinned_entries(pin_dir, map);
+
+	if (pinned)
+		return pinned;
+	if (halvings)
+		return map_rows[map].entries >> halvings;
+	return named_entries(pin_dir, o, map) ?: map_rows[map].entries;
+}
+
 int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct dp_options *o, uint32_t features)
 {
 	struct fl_sizes sizes = {0};
@@ -262,8 +273,7 @@ int sizes_prepare(struct bpf_object *object, const char *pin_dir, const struct d
 
 		if (!map || bpf_map__fd(map) >= 0)
 			continue;
-		err = bpf_map__set_max_entries(map, pinned_entries(pin_dir, i) ?: halvings ? row->entries >> halvings
-											   : named_entries(pin_dir, o, i) ?: row->entries);
+		err = bpf_map__set_max_entries(map, entries_to_load(pin_dir, o, i, halvings));
 		if (!err && pin_dir)
 			err = bpf_map__set_pin_path(map, pins_map_path(path, pin_dir, row->name));
 	}

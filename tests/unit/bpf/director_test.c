@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * The director in XDP, in tc, in process and on the host. Each frame of a random history (director/history.h), and a damaged copy of
- * some, meets the same tables in all four. They must leave the same bytes, counters and tables. Histories with IPv6
+ * The director in XDP, in tc, in process and on the host. Each frame of a random history (director/history.h), and a damaged copy
+ * of some, meets the same tables in all four. They must leave the same bytes, counters and tables. Histories with IPv6
  * (director/families.h) and a busy site (director/site.h) follow. FL_SEED, FL_STEPS.
  */
 #include <arpa/inet.h>

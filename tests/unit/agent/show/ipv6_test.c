@@ -271,9 +271,8 @@ static void the_page_has_each_port_once(void **state)
 	page_static_round(board, NULL, view.run_dir);
 	board_read(board, &(struct board_place){0}, text, sizeof(text) - 1);
 	contains(text, "\"ports\":[{\"published\":8000,\"target\":80,\"protocol\":\"tcp\"}],\"families\":\"ipv4,ipv6\"");
-	contains(
-	    text,
-	    "\"ports\":[{\"published\":9000,\"target\":53,\"protocol\":\"udp\"}],\"options\":\"families=ipv6\",\"families\":\"ipv6\"");
+	contains(text, "\"ports\":[{\"published\":9000,\"target\":53,\"protocol\":\"udp\"}],"
+		       "\"options\":\"families=ipv6\",\"families\":\"ipv6\"");
 	board_free(board);
 }
 

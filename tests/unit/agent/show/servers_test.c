@@ -302,10 +302,10 @@ static void metrics(void **state)
 	for (uint32_t i = 0; i < tables->groups * LB_CONN_WAYS; i++) /* the handshake completes */
 		tables->conns[i].word |= tables->conns[i].word ? LB_CONN_ESTABLISHED : 0;
 	scrape();
-	says(
-	    "fairlead_server_up{service=\"shop\",backend=\"10.0.0.13\"} 0\nfairlead_server_up{service=\"shop\",backend=\"127.0.0.1:81\"} 1\n");
-	says(
-	    "fairlead_server_info{service=\"shop\",backend=\"10.0.0.13\",state=\"failed\",role=\"primary\",forward=\"fullnat\",check=\"tcp\"} 1\n");
+	says("fairlead_server_up{service=\"shop\",backend=\"10.0.0.13\"} 0\n"
+	     "fairlead_server_up{service=\"shop\",backend=\"127.0.0.1:81\"} 1\n");
+	says("fairlead_server_info{service=\"shop\",backend=\"10.0.0.13\",state=\"failed\",role=\"primary\","
+	     "forward=\"fullnat\",check=\"tcp\"} 1\n");
 	says("fairlead_server_check_failures_total{service=\"shop\",backend=\"10.0.0.13\"} 4\n");
 	says("fairlead_service_usable_servers{service=\"shop\",role=\"primary\"} 2\n");
 	says("fairlead_service_backends{service=\"shop\"} 2\n");

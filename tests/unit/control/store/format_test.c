@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * What an earlier release stored opens whole. The arguments are a count of fields, a log entry and a snapshot of that release, with one
- * object of each table. Each of their fields is set, to a value that follows from its name.
+ * What an earlier release stored opens whole. The arguments are a count of fields, a log entry and a snapshot of that release, with
+ * one object of each table. Each of their fields is set, to a value that follows from its name.
  *
  * To add a format, build this file at its last commit and run it with --write ENTRY SNAPSHOT.
  */

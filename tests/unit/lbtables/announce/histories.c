@@ -462,10 +462,10 @@ static void play(void)
 
 	site.random_state = seed * 0x9e3779b97f4a7c15ULL;
 	site_begin(draw_plan());
-	tell(
-	    "%d nodes (earlier: %#x), %u addresses, IPv6 %d, tied %d, partner's link %u, ARP suppressed %d, gratuitous ARP ignored %d",
-	    plan->node_count, plan->earlier_nodes, plan->address_count, plan->ipv6, plan->is_tied, plan->partner_link,
-	    plan->suppresses_arp, plan->ignores_gratuitous_arp);
+	tell("%d nodes (earlier: %#x), %u addresses, IPv6 %d, tied %d, partner's link %u, "
+	     "ARP suppressed %d, gratuitous ARP ignored %d",
+	     plan->node_count, plan->earlier_nodes, plan->address_count, plan->ipv6, plan->is_tied, plan->partner_link,
+	     plan->suppresses_arp, plan->ignores_gratuitous_arp);
 	pass(SETTLE_MS);
 	expect_one_holder();
 	for (int i = 0; i < EPISODES; i++) {

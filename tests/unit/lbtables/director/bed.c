@@ -170,7 +170,10 @@ static bool sums_agree(uint32_t a, uint32_t b)
 	return a % 0xffff == b % 0xffff;
 }
 
-/* Only addresses, ports, the TTL and the ID of a packet that may be fragmented can change, and each checksum is as right or wrong as it was. */
+/*
+ * Only addresses, ports, the TTL and the ID of a packet that may be fragmented can change, and each checksum
+ * is as right or wrong as it was.
+ */
 static void judge_translation(const uint8_t *in, const uint8_t *out, uint32_t hops)
 {
 	const uint32_t header = ip_header_length(in), length = l4_length(in);

@@ -2,7 +2,8 @@
 /*
  * A random history of directors that die, return and join, while copies come late, twice or never, and servers come and go.
  *
- * The model knows which nodes must have a connection: its first one, and each that a later scan or table of such a node has reached.
+ * The model knows which nodes must have a connection: its first one, and each that a later scan or table of
+ * such a node has reached.
  * On a timely link that takes under two seconds. Every packet may pass another of these nodes. FL_SEED, FL_STEPS.
  */
 #include <stdio.h>
@@ -289,9 +290,9 @@ int main(void)
 	run(steps / 4);
 	has_faults = true;
 	run(steps);
-	printf(
-	    "%u connections (%u from a used port), %u boots; packets: %u at another node, %u after the first had died, %u before their copy\n",
-	    seen.opened, seen.reused, seen.boots, seen.moved, seen.orphaned, seen.awaited);
+	printf("%u connections (%u from a used port), %u boots; "
+	       "packets: %u at another node, %u after the first had died, %u before their copy\n",
+	       seen.opened, seen.reused, seen.boots, seen.moved, seen.orphaned, seen.awaited);
 	BED_CHECK(seen.reused && seen.orphaned && seen.awaited);
 	return 0;
 }

@@ -20,9 +20,9 @@ static struct site_figures run(struct site_options o, uint32_t groups, uint32_t 
 	o.connections = duration_s * o.rate;
 	f = site_run(b, &o);
 	bed_close(b);
-	printf(
-	    "%u connections: %u failed, %u late, %u SYNs refused, %u dropped, %u reused a port, %u lost their timestamp, %u turns\n",
-	    o.connections, f.failed, f.late, f.refused, f.dropped, f.reused, f.unstamped, f.turned);
+	printf("%u connections: %u failed, %u late, %u SYNs refused, %u dropped, "
+	       "%u reused a port, %u lost their timestamp, %u turns\n",
+	       o.connections, f.failed, f.late, f.refused, f.dropped, f.reused, f.unstamped, f.turned);
 	assert_int_equal(f.completed + f.failed, o.connections);
 	return f;
 }
