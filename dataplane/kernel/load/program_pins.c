@@ -53,7 +53,7 @@ void program_pins_remove(const char *pin_dir, uint32_t id)
 	unlink(pin_path(path, pin_dir, id));
 }
 
-int program_pins_uses(const char *pin_dir, uint32_t id, uint32_t map_id)
+enum program_map_use program_pins_uses(const char *pin_dir, uint32_t id, uint32_t map_id)
 {
 	uint32_t maps[PROGRAM_MAPS_MAX] = {0};
 	struct bpf_prog_info info = {.nr_map_ids = PROGRAM_MAPS_MAX, .map_ids = (uintptr_t)maps};
@@ -61,15 +61,15 @@ int program_pins_uses(const char *pin_dir, uint32_t id, uint32_t map_id)
 	int err;
 
 	if (fd < 0)
-		return fd;
+		return PROGRAM_UNREADABLE;
 	err = bpf_obj_get_info_by_fd(fd, &info, &(uint32_t){sizeof(info)});
 	close(fd);
 	if (err)
-		return err;
+		return PROGRAM_UNREADABLE;
 	for (int i = 0; i < PROGRAM_MAPS_MAX; i++)
 		if (maps[i] == map_id)
-			return 1;
-	return 0;
+			return PROGRAM_USES_MAP;
+	return PROGRAM_WITHOUT_MAP;
 }
 
 void program_pins_remove_users(const char *pin_dir, uint32_t map_id)
@@ -82,7 +82,7 @@ void program_pins_remove_users(const char *pin_dir, uint32_t map_id)
 	for (const struct dirent *entry; (entry = readdir(folder));) {
 		const uint32_t id = (uint32_t)strtoul(entry->d_name, NULL, 10);
 
-		if (id && program_pins_uses(pin_dir, id, map_id) > 0)
+		if (id && program_pins_uses(pin_dir, id, map_id) == PROGRAM_USES_MAP)
 			program_pins_remove(pin_dir, id);
 	}
 	closedir(folder);

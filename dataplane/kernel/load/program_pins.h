@@ -16,6 +16,6 @@ void program_pins_remove(const char *pin_dir, uint32_t id);
 /* Of all programs that use this map. */
 void program_pins_remove_users(const char *pin_dir, uint32_t map_id);
 void program_pins_remove_all(const char *pin_dir);
-/* 1: the program uses the map; 0: it does not. */
-int program_pins_uses(const char *pin_dir, uint32_t id, uint32_t map_id);
+enum program_map_use { PROGRAM_UNREADABLE, PROGRAM_WITHOUT_MAP, PROGRAM_USES_MAP };
+enum program_map_use program_pins_uses(const char *pin_dir, uint32_t id, uint32_t map_id);
 #endif

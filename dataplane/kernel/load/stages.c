@@ -50,7 +50,7 @@ static bool uses(const char *pin_dir, const struct tc_filter *filter, uint32_t a
 
 	if (program == FL_PROGRAM_COUNT || program_rows[program].hook != HOOK_INGRESS)
 		return false;
-	return program_pins_uses(pin_dir, filter->id, array_id) != 0;
+	return program_pins_uses(pin_dir, filter->id, array_id) != PROGRAM_WITHOUT_MAP;
 }
 
 static bool is_used(const char *pin_dir, uint32_t array_id)
