@@ -195,15 +195,15 @@ static int add_services(struct packet_bed *bed)
 {
 	int err;
 
-	for (uint8_t forward = 0; forward <= LB_FORWARD_GUE; forward++) {
+	for (int forward = 0; forward <= LB_FORWARD_GUE; forward++) {
 		if (forward == LB_FORWARD_LOCAL)
 			continue;
-		err = add_service(bed, PACKET_FORWARD_PORT + forward, forward);
+		err = add_service(bed, (uint16_t)(PACKET_FORWARD_PORT + forward), (uint8_t)forward);
 		if (err)
 			return err;
 	}
-	for (uint16_t port = PACKET_WLC_PORT; port <= PACKET_IPV6_PORT; port++) {
-		err = add_service(bed, port, LB_FORWARD_FULLNAT);
+	for (int port = PACKET_WLC_PORT; port <= PACKET_IPV6_PORT; port++) {
+		err = add_service(bed, (uint16_t)port, LB_FORWARD_FULLNAT);
 		if (err)
 			return err;
 	}

@@ -311,7 +311,7 @@ static void drop_if_failed(struct sync_peers *all, struct sync_peer *p, int whic
 	if (which == SYNC_TO && (!c->error || c->error == -ENOBUFS))
 		status->slow += channel_queued(c) / sizeof(struct copy);
 	if (which == SYNC_FROM)
-		status->state = state_after_failure(c);
+		status->state = (uint8_t)state_after_failure(c);
 	channel_close(&p->channels[which]);
 }
 
