@@ -69,8 +69,8 @@ static int check_pool(const Fl__ServiceSpec *spec, const struct balancing *optio
 		return error_set(
 		    problem, -EINVAL,
 		    "label %.64s is for servers, and a service with servers has no tasks of its own; give it 0 replicas, "
-		    "or remove all such labels. For tasks beside the servers, create a service with the label " BALANCING_LABEL_PREFIX
-		    "canary-of=%s",
+		    "or remove all such labels. "
+		    "For tasks beside the servers, create a service with the label " BALANCING_LABEL_PREFIX "canary-of=%s",
 		    first_label_for_servers(spec), spec->name);
 	if (*options->canary_of || !spec->endpoint_spec->n_ports)
 		return error_set(
