@@ -3,13 +3,14 @@
 import asyncio
 import json
 import os
+import pathlib
 import urllib.parse
 
 from lab import manual, wait_for
 from lab.members import START_S
 
 from . import entry, network
-from .traffic import Backend
+from .traffic import Backend, entered
 
 IMAGE = "idle:1"
 NAMESPACE = """set -e
@@ -38,6 +39,8 @@ class Kind:
             ports.append(service.ports.of_server)
         if service.has("port.published"):
             ports += [service.ports.range_first, service.ports.range_last]
+        if service.row.key == "syn_cookies":
+            _feign_flood(path)
         backend = service.backends[label] = Backend(label, path)
         for address in addresses:
             for port in ports:
@@ -133,6 +136,13 @@ class Tasks(Kind):
     async def grow(self):
         await asyncio.to_thread(wait_for, self._update, START_S, "the service is scaled", every=1)
         await self.start()
+
+
+def _feign_flood(path):
+    """The namespace's kernel acts as if its SYN queues were full, and has the timestamps that the node's cookies need."""
+    with entered(path):
+        for name in ("tcp_syncookies", "tcp_timestamps"):
+            pathlib.Path("/proc/sys/net/ipv4", name).write_text("2")
 
 
 def _label_text(key, value):

@@ -73,7 +73,7 @@ def _ports(service):
 def _bearers(service, key):
     """The backends that get a server's key."""
     probed = service.row.key
-    if key == f"server.{probed}" and probed != "check":  # it would override the service's key at b
+    if key == f"server.{probed}":  # it would override the service's key at b
         return "a"
     if key in ("server.name", "server.forward"):
         return network.SERVERS
@@ -92,7 +92,7 @@ def _server_value(service, key, label):
         return service.ports.of_server
     if key == "server.forward":
         return _other_forward(service) if probed == "forward" else service.forward
-    if key == "server.check" and key != probed and service.has("check"):
+    if key == "server.check" and probed not in (key, "check") and service.has("check"):
         return {"rise": 2}
     if key == "server.max_connections" and probed == "timeouts":
         return probes.LIMIT

@@ -59,7 +59,7 @@ KEYS = {
     "hairpin": Key(probes.neighbour_is_seen, False, False),
     "proxy_protocol": Key(probes.header_names_the_client, True, True),
     "timeouts": Key(probes.idle_connections_stop_counting, {"tcp": "3s"}, {"tcp": "1h", "udp": "10m"}, backends="b", spans=True),
-    "constraints": Key(probes.chosen_nodes_direct, ["node.role==manager"], ["node.role==manager"], backends="b"),
+    "constraints": Key(probes.excluded_node_does_not_forward, ["node.role==manager"], ["node.role==manager"], backends="b"),
     "port.published": Key(probes.range_answers),
     "port.target": Key(probes.a_is_reached_at_the_target),
     "port.protocol": Key(probes.answers_by_udp),

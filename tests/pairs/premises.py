@@ -129,6 +129,7 @@ class Site:
 
     def _cut_power(self):
         wait_for(self._have_same_flows, START_S, "the standbys have the flows", every=0.5)
+        self.settle()
         self.confirm_hook()
         self.hosts.remove(self.holder)
         self.lab.switch.run(["ip", "link", "delete", self.holder.name])

@@ -4,12 +4,11 @@ The probes. Each takes a Service, and returns whether packets show its key's eff
 By chance alone, a probe errs less than once in a million attempts.
 """
 import asyncio
-import pathlib
 
 from lab.machine import twin
 
 from . import network
-from .traffic import ACK, SYN, entered, tapped
+from .traffic import ACK, SYN, tapped
 
 STREAK = 26  # so many clients in a row do not meet the same one of two backends by chance
 SAMPLE = 100
@@ -289,33 +288,23 @@ async def replies_skip_the_entry(service):
 
 
 async def node_answers_syns(service):
-    """With tcp_syncookies=2 the backend's kernel acts as if its SYN queue were full."""
-    backend = service.backends["b"]
-    with entered(backend.network):
-        for name in ("tcp_syncookies", "tcp_timestamps"):
-            pathlib.Path("/proc/sys/net/ipv4", name).write_text("2")
-
     async def attempt():
-        with tapped(backend.network, service.ports) as syns:
+        with tapped(service.backends["b"].network, service.ports) as syns:
             opened = [await service.ask() for _ in range(10)]
         return len(syns) < len(opened)
     return await service.eventually(attempt)
 
 
-async def chosen_nodes_direct(service):
-    """An announced service moves to the only chosen node. Any other is no longer forwarded by the one that is left out."""
+async def excluded_node_does_not_forward(service):
+    """The router sends this client to a standby. That holds a floating address, so it does not merely relay."""
     standby = service.site.standbys[0]
     client = network.client_address(service.family, standby.number)
 
-    async def standby_forwards():
-        with tapped(service.backends["b"].network, service.ports) as syns:
-            if service.is_announced:
-                await service.try_open()
-            else:
-                await service.count_connected([service.dial(client=client)], after_s=0.5)
-        return any(syn.is_clients and syn.sender == network.mac_of(standby) for syn in syns)
-
     async def attempt():
-        return await standby_forwards() == service.is_announced
-    await service.change("service", constraints=[f"node.hostname{'==' if service.is_announced else '!='}{standby.name}"])
-    return await service.eventually(attempt) and await answers(service)
+        with tapped(service.backends["b"].network, service.ports) as syns, service.dial(client=client) as flow:
+            await service.count_connected([flow])
+        return not any(syn.is_clients and syn.sender == network.mac_of(standby) for syn in syns)
+    await service.change("service", constraints=[f"node.hostname!={standby.name}"])
+    has_effect = await service.eventually(attempt)
+    await service.change("service")  # it may be the next holder
+    return has_effect

@@ -63,7 +63,6 @@ UNOBSERVABLE = {
     "?udp_one_reply udp_per_datagram": "udp_per_datagram ends a flow with its reply too",
     "?scheduler=fo namespaces|tasks": "only servers have an order",
     "?ring_size scheduler namespaces": "the scheduler overrules the ring's choice",
-    "?constraints announce nat|floating-source": "the replies would go to the holder of the other services",
     f"?name|?backends|?server.address|port.published|constraints|server.weight|server.state|{OF_SERVERS} tasks":
         "a service of tasks has no label for it",
 }
