@@ -26,6 +26,8 @@ FREE = tuple(f"10.99.0.{number}" for number in range(100, 200))
 CLIENTS = {"ipv4": ipaddress.ip_network("198.18.0.0/16"), "ipv6": ipaddress.ip_network("2001:db8:c::/48")}
 CLIENT_NUMBERS = range(4, 65535)  # the router sends clients 1 to 3 to the node of that number
 NAT_TABLE = 101
+# Such a client gets past its node only by the data plane.
+NO_ROUTING = "table inet lab {{ chain routed {{ type filter hook forward priority 0; ip saddr {ipv4} drop; ip6 saddr {ipv6} drop; }}; }}"
 
 
 def in_family(family, address):
@@ -35,10 +37,6 @@ def in_family(family, address):
 def client_address(family, number):
     """In IPv6 each has its own /64."""
     return str(CLIENTS[family][number << 64 | 1 if family == "ipv6" else number])
-
-
-def mac_of(machine):
-    return b"\2\0" + ipaddress.ip_address(machine.ip).packed
 
 
 def server_name(label, family):
@@ -57,6 +55,7 @@ class Network:
         for host, address in zip(lab.hosts, OWN):
             host.ip_batch(f"address add {address}/24 dev {host.uplink}",
                           f"address add {twin(address)}/64 dev {host.uplink} nodad preferred_lft 0")
+            host.run(["nft", NO_ROUTING.format(**{family: client_address(family, host.number) for family in CLIENTS})])
         for server in self.servers.values():
             server.run(NO_ARP)
             server.unwrap()

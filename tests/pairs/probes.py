@@ -296,14 +296,15 @@ async def node_answers_syns(service):
 
 
 async def excluded_node_does_not_forward(service):
-    """The router sends this client to a standby. That holds a floating address, so it does not merely relay."""
+    """The router sends this client to a standby. A director would forward its SYN, or relay it to the holder."""
     standby = service.site.standbys[0]
     client = network.client_address(service.family, standby.number)
 
     async def attempt():
-        with tapped(service.backends["b"].network, service.ports) as syns, service.dial(client=client) as flow:
-            await service.count_connected([flow])
-        return not any(syn.is_clients and syn.sender == network.mac_of(standby) for syn in syns)
+        with tapped(service.backends["b"].network, service.ports) as syns, service.dial(client=client):
+            await asyncio.sleep(TICK_S)
+            later = await service.ask()
+        return {syn.source_port for syn in syns if syn.is_clients} == {later.source_port}
     await service.change("service", constraints=[f"node.hostname!={standby.name}"])
     has_effect = await service.eventually(attempt)
     await service.change("service")  # it may be the next holder

@@ -27,6 +27,7 @@ NEEDS = {
     "announced-source": "announce",
     "announce": "addresses",
     "udp_one_reply|udp_per_datagram": "port.protocol",
+    "?addresses ipv6": "families",  # for its control
     "?on_down servers": "check",
     "?timeouts servers": "server.max_connections",
     "?scheduler=fo": "scheduler",
