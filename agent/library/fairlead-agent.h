@@ -2,10 +2,12 @@
 #ifndef FL_AGENT_LIBRARY_FAIRLEAD_AGENT_H
 #define FL_AGENT_LIBRARY_FAIRLEAD_AGENT_H
 /*
- * libfairlead-agent: all of libfairlead, and static mode's health checks, mesh files and metrics. Link with it in place of libfairlead.
+ * libfairlead-agent: all of libfairlead, and static mode's health checks, servers by name, mesh files and metrics. Link with it in
+ * place of libfairlead.
  *
- * fairlead_work() runs the `check` of each service and server, and gives a failing server no new connections. Checks need the kernel
- * modes, and a descriptor each while they run. A check with a command forks, so do not ignore SIGCHLD or reap unknown children.
+ * fairlead_work() follows the names, runs the `check` of each service and server, and gives a failing server no new connections.
+ * Names and checks need the kernel modes, and a descriptor each while they run. A check with a command forks, so do not ignore
+ * SIGCHLD or reap unknown children.
  */
 #include <stddef.h>
 
@@ -16,8 +18,8 @@ extern "C" {
 struct fairlead;
 
 /*
- * Stages a mesh file in place of the whole configuration. node overrides its "node", and may be NULL. Its "uplink" and "limits" must be
- * those of the handle's options, and its servers must have addresses.
+ * Stages a mesh file in place of the whole configuration. node overrides its "node", and may be NULL. Its "uplink" must be the
+ * handle's. Its "limits" replace those of the handle's options; in process they must be the same.
  */
 int fairlead_agent_stage_file(struct fairlead *lb, const char *text, size_t length, const char *node);
 

@@ -14,13 +14,28 @@ static bool differs(uint64_t of_file, uint64_t of_handle)
 	return of_file && of_file != of_handle;
 }
 
-static int check_options(const struct dp_options *o, const struct mesh *mesh)
+/* In process, fairlead_open has made the tables. */
+static int check_options(const struct fairlead *lb, const struct mesh *mesh)
 {
+	const struct dp_options *o = &lb->dp_options;
+
 	if (*mesh->uplink && strcmp(mesh->uplink, o->uplink ?: "") != 0)
 		return library_refuse(-EINVAL, NAME ": uplink: the handle has another; set options.uplink, or remove the key");
+	if (!lb->host.unknown)
+		return 0;
 	if (differs(mesh->flows_max, o->flows) || differs(mesh->slots_max, o->slots) || differs(mesh->backends_max, o->backends))
 		return library_refuse(-EINVAL, NAME ": limits: the handle has others; set them in its options, or remove the key");
 	return 0;
+}
+
+static void stage_limits(const struct mesh *file, struct mesh *staged)
+{
+	if (file->flows_max)
+		staged->flows_max = file->flows_max;
+	if (file->slots_max)
+		staged->slots_max = file->slots_max;
+	if (file->backends_max)
+		staged->backends_max = file->backends_max;
 }
 
 int fairlead_agent_stage_file(struct fairlead *lb, const char *text, size_t length, const char *node)
@@ -34,11 +49,13 @@ int fairlead_agent_stage_file(struct fairlead *lb, const char *text, size_t leng
 		return library_refuse_null("text");
 	if (mesh_parse(text, length, NAME, node, NULL, &mesh, &error))
 		return library_fail(&error);
-	err = check_options(&lb->dp_options, mesh);
+	err = check_options(lb, mesh);
 	if (err)
 		return err;
 	err = stage_mesh(lb, mesh);
 	if (err)
 		fairlead_abort(lb);
+	else
+		stage_limits(mesh, lb->staged);
 	return err;
 }

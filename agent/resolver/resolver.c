@@ -203,7 +203,7 @@ void resolver_close(struct resolver *r)
 static int want_names(struct resolver *r, const struct mesh *mesh, const struct static_service *s)
 {
 	for (uint32_t i = 0; i < s->named_count; i++) {
-		const bool ipv6 = named_prefers_ipv6(mesh, s);
+		const bool ipv6 = mesh_names_are_ipv6(mesh, s);
 		struct name *name = name_list_find(&r->names, s->named[i].name, ipv6);
 
 		if (!name) {

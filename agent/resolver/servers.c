@@ -7,13 +7,6 @@
 #include "dataplane/library/rules.h"
 #include "lbtables/array.h"
 
-bool named_prefers_ipv6(const struct mesh *mesh, const struct static_service *service)
-{
-	if (service->source_count)
-		return ip_address_is6(*service->sources);
-	return balancing_families(&service->balancing, mesh->families) == BALANCING_IPV6;
-}
-
 bool named_needs_family(const struct static_service *service, const struct static_backend *entry)
 {
 	if (entry->forward == LB_FORWARD_FULLNAT)
@@ -73,7 +66,7 @@ static uint16_t rank_by_priority(struct static_backend *servers, uint32_t count)
 static uint16_t add_servers(const struct name_list *names, const struct fit *fit, struct static_service *s,
 			    const struct static_backend *entry)
 {
-	const struct name *name = name_list_find(names, entry->name, named_prefers_ipv6(fit->mesh, s));
+	const struct name *name = name_list_find(names, entry->name, mesh_names_are_ipv6(fit->mesh, s));
 	const uint32_t first = s->backend_count;
 	struct error warning;
 

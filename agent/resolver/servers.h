@@ -5,7 +5,6 @@
 #include "agent/resolver/name.h"
 #include "dataplane/library/fit.h"
 
-bool named_prefers_ipv6(const struct mesh *mesh, const struct static_service *service);
 /* Whether the entry's way of forwarding can use only addresses of the preferred family. */
 bool named_needs_family(const struct static_service *service, const struct static_backend *entry);
 /* As resolver_expand. */

@@ -25,10 +25,10 @@ static void warn(void *context, struct error *warning)
 		lb->log.write(lb->log.context, line);
 }
 
-/* Static mode's may change with each file. */
+/* A mesh file may replace those of the handle's options. */
 static void take_limits(struct fairlead *lb, const struct mesh *mesh)
 {
-	if (!lb->file)
+	if (lb->host.unknown)
 		return;
 	lb->dp_options.flows = mesh->flows_max;
 	lb->dp_options.slots = mesh->slots_max;
