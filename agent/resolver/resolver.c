@@ -173,7 +173,7 @@ static void rest(struct resolver *r)
 }
 
 struct resolver *resolver_create(const char *run_dir, const char *state_dir, void (*log)(void *context, const char *line),
-			       void *context)
+				 void *context)
 {
 	AUTO_FREE struct resolver *r = malloc(sizeof(*r));
 

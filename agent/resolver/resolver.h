@@ -11,7 +11,7 @@ struct resolver;
 /* Reads the answers that the previous daemon had, after a boot from state_dir. Either folder may be NULL.
  * NULL: no memory or descriptors. */
 struct resolver *resolver_create(const char *run_dir, const char *state_dir, void (*log)(void *context, const char *line),
-			       void *context);
+				 void *context);
 void resolver_close(struct resolver *resolver); /* takes NULL */
 
 /* Begins to look up the mesh's names. drops_others: this mesh is in force. 0 or -ENOMEM. */

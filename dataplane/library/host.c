@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "dataplane/library/mesh.h"
+#include "dataplane/machine/netlink_client.h"
 #include "dataplane/machine/uplink.h"
+#include "lbtables/array.h"
 #include "lbtables/lb_types.h"
 #include "lbtables/packet/lb_bytes.h"
 #include "lbtables/packet/vtep6.h"
@@ -161,13 +163,85 @@ static void add_addresses6(const struct ifaddrs *all, const char *uplink, struct
 		fclose(list);
 }
 
+/* The IPv4 addresses that are valid only on their link or their host. getifaddrs() does not report a scope. */
+struct narrow_addresses {
+	struct in_addr *at;
+	uint32_t count;
+};
+
+static int take_local_address(const struct nlattr *attribute, void *context)
+{
+	struct narrow_addresses *narrow = context;
+
+	if (mnl_attr_get_type(attribute) != IFA_LOCAL)
+		return MNL_CB_OK;
+	if (!ARRAY_ADD(narrow->at, narrow->count, (struct in_addr){mnl_attr_get_u32(attribute)}))
+		return MNL_CB_ERROR;
+	return MNL_CB_OK;
+}
+
+static int take_if_narrow(const struct nlmsghdr *message, void *narrow)
+{
+	const struct ifaddrmsg *about = mnl_nlmsg_get_payload(message);
+
+	if (about->ifa_scope < RT_SCOPE_LINK)
+		return MNL_CB_OK;
+	return mnl_attr_parse(message, sizeof(*about), take_local_address, narrow);
+}
+
+static int read_narrow(struct narrow_addresses *narrow)
+{
+	char bytes[64] __attribute__((aligned(8)));
+	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
+	struct ifaddrmsg *about = mnl_nlmsg_put_extra_header(request, sizeof(*about));
+
+	request->nlmsg_type = RTM_GETADDR;
+	request->nlmsg_flags = NLM_F_DUMP;
+	about->ifa_family = AF_INET;
+	return netlink_client_request_once(NETLINK_ROUTE, request, take_if_narrow, narrow);
+}
+
+/* In the order of host.addresses. The kernel lists an interface's narrow addresses first, even new ones. */
+enum address_class { OF_UPLINK, OF_UPLINK_NARROW, OF_OTHERS, OF_OTHERS_NARROW, ADDRESS_CLASSES };
+
+static enum address_class class_of(const struct ifaddrs *entry, const char *uplink, const struct narrow_addresses *narrow)
+{
+	const struct in_addr address = address_of(entry);
+	const bool is_link_local = ntohl(address.s_addr) >> 16 == 0xa9fe; /* 169.254.0.0/16, whatever its scope */
+	const bool is_narrow = is_link_local || mesh_addresses_have(narrow->at, narrow->count, address);
+	char name[IF_NAMESIZE];
+
+	if (!strcmp(interface_of(entry, name), uplink))
+		return is_narrow ? OF_UPLINK_NARROW : OF_UPLINK;
+	return is_narrow ? OF_OTHERS_NARROW : OF_OTHERS;
+}
+
+static int add_addresses(const struct ifaddrs *all, const char *uplink, struct host *to)
+{
+	struct narrow_addresses narrow = {0};
+	const int err = read_narrow(&narrow);
+
+	for (enum address_class turn = OF_UPLINK; !err && turn < ADDRESS_CLASSES; turn++) {
+		for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+			if (!address_of(a).s_addr || class_of(a, uplink, &narrow) != turn)
+				continue;
+			if (!host_has(to, address_of(a)))
+				to->addresses[to->address_count++] = address_of(a);
+		}
+		if (turn == OF_UPLINK && to->address_count)
+			to->of_uplink[0] = ip_address_of4(to->addresses[0]);
+	}
+	free(narrow.at);
+	return err;
+}
+
 int host_read(const char *uplink, struct host *host)
 {
 	struct host read = {0};
 	struct ifaddrs *all;
 	struct uplink link;
-	char name[IF_NAMESIZE];
 	size_t room = 1;
+	int err = -ENOMEM;
 
 	if (!uplink_follow(uplink, &link)) /* a bridge has the addresses of its port */
 		uplink = link.name;
@@ -176,21 +250,15 @@ int host_read(const char *uplink, struct host *host)
 	for (const struct ifaddrs *a = all; a; a = a->ifa_next)
 		room++;
 	read.addresses = calloc(room, sizeof(*read.addresses));
-	for (int others = 0; read.addresses && others <= 1; others++) {
-		for (const struct ifaddrs *a = all; a; a = a->ifa_next)
-			if (address_of(a).s_addr && (others || !strcmp(interface_of(a, name), uplink)) &&
-			    !host_has(&read, address_of(a)))
-				read.addresses[read.address_count++] = address_of(a);
-		if (!others && read.address_count)
-			read.of_uplink[0] = ip_address_of4(read.addresses[0]);
-	}
 	read.addresses6.at = calloc(room, sizeof(*read.addresses6.at));
-	if (read.addresses6.at)
+	if (read.addresses && read.addresses6.at)
+		err = add_addresses(all, uplink, &read);
+	if (!err)
 		add_addresses6(all, uplink, &read);
 	freeifaddrs(all);
-	if (!read.addresses || !read.addresses6.at) {
+	if (err) {
 		host_free(&read);
-		return -ENOMEM;
+		return err;
 	}
 	read.primary = read.addresses[0];
 	*host = read;
