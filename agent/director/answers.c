@@ -12,6 +12,7 @@
 #include "dataplane/library/capacity.h"
 #include "dataplane/library/failover.h"
 #include "dataplane/library/fit.h"
+#include "dataplane/library/position.h"
 #include "lbtables/array.h"
 #include "lbtables/mesh/lb_backend.h"
 
@@ -24,13 +25,16 @@ static json_t *entry_of(json_t *services, const char *name)
 	return json_object_get(services, name);
 }
 
-/* The manager puts the service's position in the user's file in front. A message about the whole node does not continue one. */
-static void note(json_t *entry, const char *key, const struct error *error)
+/* `kind` is "refusal" or "warning". A manager of 9bc188d2 reads only that key, and always puts a position in front. */
+static void note(json_t *entry, const char *kind, const struct error *error)
 {
-	const bool continues = *error->message == '.' || *error->message == ':';
+	const char *joint = mesh_continues_position(error->message) ? "" : ": ";
 
-	if (!json_object_get(entry, key))
-		json_object_set_new(entry, key, json_sprintf("%s%s", continues ? "" : ": ", error->message));
+	if (!json_object_get(entry, kind))
+		json_object_set_new(entry, kind, json_sprintf("%s%s", joint, error->message));
+	if (!json_object_get(entry, "remarks") || !strcmp(kind, "refusal"))
+		json_object_set_new(entry, "remarks", json_array());
+	json_array_append_new(json_object_get(entry, "remarks"), json_string(error->message));
 }
 
 static void note_warning(void *entry, struct error *warning)
@@ -42,8 +46,10 @@ static int try_service(const struct director *d, const struct mesh *mesh, const 
 		       struct error *error)
 {
 	const struct fit fit = {.mesh = mesh, .running = d->mesh, .host = &d->host, .warn = note_warning, .context = entry};
-	int err = targets_check_commands(mesh, s, d->setup.check_commands, error);
+	int err = failover_check_sources(mesh, s, error);
 
+	if (!err)
+		err = targets_check_commands(mesh, s, d->setup.check_commands, error);
 	if (!err)
 		err = fit_check_service(&fit, s, error);
 	if (!err)
@@ -62,15 +68,24 @@ static int check_own_capacity(const struct director *d, const struct mesh *mesh,
 	return capacity_check(mesh, &own, error);
 }
 
+/* The faults that no proposed service has by itself. */
+static int try_whole(const struct director *d, struct mesh *mesh, uint32_t first, struct error *error)
+{
+	mesh->naming = MESH_IN_WORDS;
+	for (uint32_t i = first; i < mesh->service_count; i++)
+		if (failover_check_sources(mesh, &mesh->services[i], error))
+			return 0;
+	if (failover_check(mesh, error))
+		return error->code;
+	return check_own_capacity(d, mesh, error);
+}
+
 static void try_services(const struct director *d, struct mesh *mesh, uint32_t first, json_t *services)
 {
 	struct error error;
-	int err;
+	const int err = try_whole(d, mesh, first, &error);
 
 	mesh->naming = MESH_UNNAMED;
-	err = failover_check(mesh, &error);
-	if (!err)
-		err = check_own_capacity(d, mesh, &error);
 	for (uint32_t i = first; i < mesh->service_count; i++) {
 		json_t *entry = entry_of(services, mesh->services[i].name);
 

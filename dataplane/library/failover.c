@@ -162,6 +162,17 @@ bool failover_moves_source(const struct mesh *mesh, const struct static_service 
 }
 
 /* A source in "vips" is no error, because an interface may have it. failover_gap reports it. */
+int failover_check_sources(const struct mesh *mesh, const struct static_service *s, struct error *error)
+{
+	for (uint32_t i = 0; i < s->source_count; i++) {
+		const char *fault = source_fault(mesh, s, s->sources[i]);
+
+		if (fault && !is_vip(mesh, s->sources[i]))
+			return mesh_refuse(mesh, s, error, ".sources[%u]: %s %s", i, ip_address_text(s->sources[i]).text, fault);
+	}
+	return 0;
+}
+
 int failover_check(const struct mesh *mesh, struct error *error)
 {
 	if (mesh->no_sync && mesh->sync_port)
@@ -171,10 +182,8 @@ int failover_check(const struct mesh *mesh, struct error *error)
 			return error_set(error, -EINVAL, "floating[%u]: %s %s", i, ip_address_text(mesh->floating[i]).text,
 					 floating_fault(mesh, i));
 	FOR_EACH_SERVICE (mesh, s)
-		for (uint32_t i = 0; i < s->source_count; i++)
-			if (!is_vip(mesh, s->sources[i]) && source_fault(mesh, s, s->sources[i]))
-				return mesh_refuse(mesh, s, error, ".sources[%u]: %s %s", i, ip_address_text(s->sources[i]).text,
-						   source_fault(mesh, s, s->sources[i]));
+		if (failover_check_sources(mesh, s, error))
+			return -EINVAL;
 	return 0;
 }
 

@@ -20,6 +20,8 @@ struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 uint32_t failover_port_share(const struct mesh *mesh, const struct static_service *service);
 
 int failover_check(const struct mesh *mesh, struct error *error);
+/* The part of it that concerns one service. */
+int failover_check_sources(const struct mesh *mesh, const struct static_service *service, struct error *error);
 /* Why the service's connections would not survive the loss of a node, and the cure. NULL: they would, or the node is alone. */
 const char *failover_gap(const struct mesh *mesh, const struct static_service *service);
 #endif

@@ -8,6 +8,7 @@
 #include "agent/static/field.h"
 #include "control/base/json_auto.h"
 #include "control/scheduler/constraint.h"
+#include "dataplane/library/position.h"
 
 #define FOR_EACH_NODE(view, i, node) for (store_iterate(view, STORE_NODE, &(i)); ((node) = store_next(&(i)));)
 
@@ -51,10 +52,47 @@ static void warn(json_t *notes, struct change *change)
 		json_array_append_new(change->warnings, json_sprintf("%s (on %s)", text, json_string_value(nodes)));
 }
 
-/* A warning that many services share, as that of a failover, is given for the first. */
+/* What a node says of a proposed service: its refusal, or else its warnings. A node of 9bc188d2 gives only the first. */
+static json_t *remarks_of(const json_t *said)
+{
+	if (json_object_get(said, "remarks"))
+		return json_incref(json_object_get(said, "remarks"));
+	if (json_text(said, "refusal"))
+		return json_pack("[s]", json_text(said, "refusal"));
+	return json_pack("[s*]", json_text(said, "warning"));
+}
+
+struct judgement {
+	struct change *change;
+	json_t *notes;
+	json_t *firsts;    /* the first service of each remark. One that many share, as that of a failover, is given once */
+	struct error last; /* remark, with its position */
+};
+
+static void take_remarks(struct judgement *j, size_t service, const json_t *said, const Fl__Node *node)
+{
+	AUTO_JSON json_t *remarks = remarks_of(said);
+	const json_t *remark;
+	size_t i;
+
+	json_array_foreach (remarks, i, remark) {
+		const char *text = json_string_value(remark) ?: "";
+
+		if (mesh_continues_position(text))
+			change_refuse(j->change, service, text, &j->last);
+		else
+			error_set(&j->last, -EINVAL, "%s", text);
+		if (!json_object_get(j->firsts, text))
+			json_object_set_new(j->firsts, text, json_integer((json_int_t)service));
+		if (json_number_or(j->firsts, text, -1) == (json_int_t)service)
+			note(j->notes, j->last.message, node);
+	}
+}
+
 int answers_judge(const struct store_view *view, json_t *answers, struct change *change)
 {
 	AUTO_JSON json_t *notes = json_object(), *firsts = json_object();
+	struct judgement judgement = {.change = change, .notes = notes, .firsts = firsts};
 	struct store_iterator i;
 	const Fl__Node *node;
 	json_t *entry;
@@ -63,24 +101,18 @@ int answers_judge(const struct store_view *view, json_t *answers, struct change 
 	json_array_foreach (json_object_get(change->file, "services"), index, entry) {
 		const Fl__Node *refuser = NULL;
 		bool is_taken = false;
-		struct error why;
 
 		FOR_EACH_NODE (view, i, node) {
 			const json_t *said = said_of(answers, node, json_text(entry, "name"));
-			const char *text = json_text(said, "refusal") ?: json_text(said, "warning");
 
-			is_taken |= said && !json_text(said, "refusal");
-			if (!text)
-				continue;
-			refuser = node;
-			change_refuse(change, index, text, &why);
-			if (!json_object_get(firsts, text))
-				json_object_set(firsts, text, entry);
-			if (json_object_get(firsts, text) == entry)
-				note(notes, why.message, node);
+			if (json_text(said, "refusal"))
+				refuser = node;
+			else if (said)
+				is_taken = true;
+			take_remarks(&judgement, index, said, node);
 		}
 		if (refuser && !is_taken)
-			return error_set(&change->error, why.code, "%s (on %s)", why.message, name_of(refuser));
+			return error_set(&change->error, -EINVAL, "%s (on %s)", judgement.last.message, name_of(refuser));
 	}
 	warn(notes, change);
 	return 0;
@@ -109,6 +141,8 @@ json_t *answers_nodes(const struct store_view *view, json_t *answers, struct cha
 
 		json_array_append_new(nodes, json_pack("{ss ss ss*}", "node", name_of(node), "state", state_of_change(node, answer),
 						       "reason", failure));
+		if (change->file_name)
+			note(notes, json_text(answer, "warning"), node);
 		json_object_foreach (change->touched, service, position)
 			note(notes, json_text(said_of(answers, node, service), "problem"), node);
 	}
