@@ -214,7 +214,8 @@ static int add_id(char ***ids, size_t *count, const char *id)
 	return 0;
 }
 
-/* A director that the leader drops may hold the service's address. It stays in its own lists until that and its flows have moved. */
+/* A director that the leader drops may hold the service's address. It stays in its own lists until that and its flows have
+ * moved. */
 static int hand_over(const struct director *d, struct pool *pool, bool was_directed)
 {
 	const uint64_t now = uv_now(d->setup.loop);

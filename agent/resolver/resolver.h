@@ -23,7 +23,8 @@ int resolver_fd(const struct resolver *resolver);
 /* When that is readable; more calls do no harm. True: a name has changed, or is no longer pending. */
 bool resolver_work(struct resolver *resolver);
 
-/* Replaces the service's servers that have come of names. Those that the rules or the machine refuse are left out, with a warning. */
+/* Replaces the service's servers that have come of names. Those that the rules or the machine refuse are left out, with a
+ * warning. */
 void resolver_expand(const struct resolver *resolver, const struct fit *fit, struct static_service *service);
 
 /* For the metrics, on any thread. */

@@ -21,8 +21,8 @@ static void compare_keys(json_t *lines, const char *place, json_t *before, json_
 
 	json_object_update(keys, after);
 	json_object_foreach (keys, key, value) {
-		json_t *was = json_object_get(before, key) ?: json_object_get(defaults, key),
-		       *is = json_object_get(after, key) ?: json_object_get(defaults, key);
+		json_t *was = json_object_get(before, key) ?: json_object_get(defaults, key);
+		json_t *is = json_object_get(after, key) ?: json_object_get(defaults, key);
 		AUTO_FREE char *from = NULL, *to = NULL;
 
 		if (is_list(key) || json_equal(was, is))

@@ -154,13 +154,20 @@ static const char *skip_host(const char *host)
 	return inet_pton(AF_INET6, inside, &address) == 1 ? end + 1 : host;
 }
 
+static bool is_optional_port(const char *text)
+{
+	if (*text != ':')
+		return !*text;
+	return text[1] && consists_of(text + 1, "0123456789");
+}
+
 static int read_host(const struct json_place *place, struct check_spec *spec)
 {
 	char *host = spec->request.host;
 	int rc = read_text(place, host, sizeof(spec->request.host));
 	const char *rest = skip_host(host);
 
-	if (rc == 0 && (rest == host || (*rest && (*rest != ':' || !rest[1] || !consists_of(rest + 1, "0123456789")))))
+	if (rc == 0 && (rest == host || !is_optional_port(rest)))
 		return refuse(place, "is not a host; write a name such as \"www.example.com\", or an IPv6 address in brackets");
 	return rc;
 }

@@ -58,8 +58,9 @@ typedef int backend_visitor(void *context, const struct static_service *service,
 int overrides_select(const struct mesh *mesh, const char *service, const char *backend, backend_visitor *visit, void *context,
 		     struct error *error);
 
-/* words: "drain" or "enable" with [SERVICE] BACKEND, or "weight" with [SERVICE] BACKEND N. With a run_dir it stores the result first, so
- * that a daemon that is killed applies it when it is back. An error changes nothing. *last is the last backend that it has set. */
+/* words: "drain" or "enable" with [SERVICE] BACKEND, or "weight" with [SERVICE] BACKEND N. With a run_dir it stores the result
+ * first, so that a daemon that is killed applies it when it is back. An error changes nothing. *last is the last backend that it
+ * has set. */
 struct override_result {
 	const struct static_service *service;
 	const struct static_backend *backend;

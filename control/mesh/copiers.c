@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* Which directors copy a service's flows, in a cluster too large for all to do so: from the store and the last choice to teams.h. */
+/* Which directors copy a service's flows, in a cluster too large for all to do so: from the store and the last choice to
+ * teams.h. */
 #include <arpa/inet.h>
 #include <errno.h>
 
@@ -184,7 +185,9 @@ static enum team_claim claim_of(const struct choice *c, uint32_t team, uint32_t 
 		return TEAM_NO_CANDIDATE;
 	if (team_nodes_have(&c->former[team], index))
 		return has_retired ? TEAM_RETIRED : TEAM_MEMBER;
-	return node->down || node->drained || node->suspect ? TEAM_UNFIT : TEAM_FIT;
+	if (node->down || node->drained || node->suspect)
+		return TEAM_UNFIT;
+	return TEAM_FIT;
 }
 
 /* In the nodes' order, so that the same members are no news. */

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * The key of the flows' copies. It owes nothing to the key of the flow hash, whose results clients can observe. Like a ring it passes
- * from leader to leader, and is not in the store.
+ * The key of the flows' copies. It owes nothing to the key of the flow hash, whose results clients can observe. Like a ring it
+ * passes from leader to leader, and is not in the store.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -82,7 +82,8 @@ static struct progress look_at(const struct roster *roster, const struct instanc
 
 		if (entry->desired == FL__TASK_STATE__REMOVE)
 			continue;
-		/* A change of the replicas or the labels makes a new version, but must not free the place of a task that is still starting. */
+		/* A change of the replicas or the labels makes a new version, but must not free the place of a task that is still
+		 * starting. */
 		if (entry->task->spec_version == current || (live && !entry->dirty && !task_running_at(entry->task)))
 			progress.is_touched |= after_dirty;
 		if (progress.is_touched)

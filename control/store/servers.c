@@ -323,9 +323,12 @@ static void print_value(json_t *value, enum form form, FILE *out)
 			fprintf(out, "%s%s", count ? "," : "", json_string_value(item));
 	} else if (form == PAIRS) {
 		json_object_foreach (value, key, item) {
-			fprintf(out, "%s%s%s", count++ ? "," : "", key, json_is_true(item) ? "" : "=");
-			if (!json_is_true(item))
-				print_value(item, WORD, out);
+			fprintf(out, "%s%s", count ? "," : "", key);
+			count++;
+			if (json_is_true(item))
+				continue;
+			fputc('=', out);
+			print_value(item, WORD, out);
 		}
 	} else {
 		json_dumpf(value, out, JSON_ENCODE_ANY | JSON_COMPACT);

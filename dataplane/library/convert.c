@@ -116,8 +116,8 @@ static struct ip_address own_address(const struct host *host, uint32_t index)
 }
 
 /*
- * A server that has the address too cannot answer it, so the nearest other one must do. IPv6 prefers a subnet's newest address, which
- * keepalived may take away again, so another one of that subnet is better.
+ * A server that has the address too cannot answer it, so the nearest other one must do. IPv6 prefers a subnet's newest address,
+ * which keepalived may take away again, so another one of that subnet is better.
  */
 void static_add_substitutes(const struct mesh *mesh, const struct host *host, struct dp_plan *plan)
 {

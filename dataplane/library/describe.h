@@ -2,8 +2,8 @@
 #ifndef FL_DATAPLANE_LIBRARY_DESCRIBE_H
 #define FL_DATAPLANE_LIBRARY_DESCRIBE_H
 /*
- * From a mesh's entries to the structs of fairlead.h: the inverse of entries.h. Results borrow from the mesh and from `room`, of which
- * only dp_plan_take is used. They are incomplete if room->failed is set.
+ * From a mesh's entries to the structs of fairlead.h: the inverse of entries.h. Results borrow from the mesh and from `room`, of
+ * which only dp_plan_take is used. They are incomplete if room->failed is set.
  */
 #include "dataplane/library/fairlead.h"
 #include "dataplane/library/mesh.h"

@@ -5,7 +5,8 @@
 #include "dataplane/dataplane.h"
 #include "dataplane/outcomes.h"
 
-/* A view is closed before the next apply or work, and is used on the writer's thread. Counters are sums over all CPUs or threads. */
+/* A view is closed before the next apply or work, and is used on the writer's thread. Counters are sums over all CPUs or
+ * threads. */
 struct library_view_ops {
 	int (*open)(struct dataplane *dp, const struct dp_options *options, bool with_flows, void **view, struct error *error);
 	void (*close)(void *view);

@@ -182,8 +182,12 @@ uint32_t entries_find_node(const struct static_node *nodes, uint32_t count, cons
 static int read_port(const struct fairlead_port *ports, size_t index, struct dp_port *to)
 {
 	struct fairlead_port p;
-	const int err = library_copy_item(&p, sizeof(p), ports, index, "") ?: check_flags(p.flags, 0) ?: check_number(".last", p.last, p.published, UINT16_MAX);
+	int err = library_copy_item(&p, sizeof(p), ports, index, "");
 
+	if (!err)
+		err = check_flags(p.flags, 0);
+	if (!err)
+		err = check_number(".last", p.last, p.published, UINT16_MAX);
 	if (err)
 		return err;
 	if (!p.published)
@@ -486,8 +490,8 @@ static int read_service(const struct fairlead_service *s, const struct mesh *mes
 	if (err)
 		return err;
 	if (for_servers && !to->has_servers)
-		return REFUSE(
-		    ": forward, gue_port, sources, check, timeouts and flags apply only to servers, which are backends without a node");
+		return REFUSE(": forward, gue_port, sources, check, timeouts and flags apply only to servers, "
+			      "which are backends without a node");
 	return to->has_servers ? check_count(".backends", s->backends, s->backend_count, LB_POOL_SERVERS_MAX) : 0;
 }
 

@@ -152,7 +152,8 @@ static const char *source_fault(const struct mesh *mesh, const struct static_ser
 		if (static_names_address(s, source) && families_by(mesh, s, LB_FORWARD_DR, LB_FORWARD_GUE))
 			return "is also on the dr or tunnel servers, which would keep their replies; use a \"floating\" address";
 	if (mesh->node_count > 1 && is_by_arp(service) == (failover_home(mesh, source).s_addr != 0))
-		return "would have to follow a service with \"announce\": \"arp\" and one without; give each its own \"floating\" addresses";
+		return "would have to follow a service with \"announce\": \"arp\" and one without; "
+		       "give each its own \"floating\" addresses";
 	return NULL;
 }
 
@@ -274,13 +275,17 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 		return NULL;
 	/* To its node's peers it is a removed server, which keeps only TCP connections. */
 	if (moves_from_loopback && (has_udp_port(s) || s->balancing.affinity_s))
-		return "UDP flows and affinity do not stay with a server at a loopback address; list each node's own address instead";
+		return "UDP flows and affinity do not stay with a server at a loopback address; "
+		       "list each node's own address instead";
 	if (families_on_directors(mesh, s) && (s->server_options.flags & LB_POOL_PROXY))
-		return "a server on a balancer gets no PROXY header from its own node; move it, or exclude that node by \"constraints\"";
+		return "a server on a balancer gets no PROXY header from its own node; "
+		       "move it, or exclude that node by \"constraints\"";
 	if (families_on_directors(mesh, s) && has_source_of_keepalived(mesh, s))
-		return "a server on a balancer cannot answer a source that keepalived moves; use \"announce\": \"arp\", or \"forward\": \"dr\"";
+		return "a server on a balancer cannot answer a source that keepalived moves; "
+		       "use \"announce\": \"arp\", or \"forward\": \"dr\"";
 	if (crosses_to_director(mesh, s))
-		return "a server on a balancer gets no clients of the other family from its own node; make a service for each family";
+		return "a server on a balancer gets no clients of the other family from its own node; "
+		       "make a service for each family";
 	if (!families_by(mesh, s, LB_FORWARD_FULLNAT, LB_FORWARD_GUE) && !moves_from_loopback)
 		return NULL;
 	if (directs(s, mesh->self) && !s->has_spares && director_count(mesh, s) == 1)
@@ -289,18 +294,21 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 		return NULL;
 	if (!directs(s, mesh->self) || (s->has_spares && director_count(mesh, s) == 1))
 		return "a node copies flows with at most 15 others; give the services fewer directors by \"constraints\"";
+	if (mesh->no_sync)
+		return "no other node has their flows; remove \"sync\": false";
 	if (!failover_sync_port(mesh))
-		return mesh->no_sync
-			   ? "no other node has their flows; remove \"sync\": false"
-			   : "no other node has their flows; list 2 to 16 balancers in \"nodes\", or in a cluster choose them by \"constraints\"";
-	if (!has_moving_sources(mesh, s, fullnat))
-		return is_by_arp(s)
-			   ? "fullnat's source stays behind; set \"sources\" to the service's address or a \"floating\" one"
-			   : "fullnat's source stays behind; set \"sources\" to a \"floating\" address for each node";
+		return "no other node has their flows; "
+		       "list 2 to 16 balancers in \"nodes\", or in a cluster choose them by \"constraints\"";
+	if (!has_moving_sources(mesh, s, fullnat)) {
+		if (is_by_arp(s))
+			return "fullnat's source stays behind; set \"sources\" to the service's address or a \"floating\" one";
+		return "fullnat's source stays behind; set \"sources\" to a \"floating\" address for each node";
+	}
 	if (nat && s->balancing.announce && !is_by_arp(s))
 		return "a nat server sends all replies to one node; use \"announce\": \"arp\", or another \"forward\"";
 	for (uint32_t i = 0; i < mesh->floating_count; i++)
 		nat &= (uint8_t)~mesh_family_of(mesh->floating[i]);
-	return nat && is_by_arp(s) ? "the servers' gateway stays behind, unless it is an announced address; list it in \"floating\""
-				   : NULL;
+	if (nat && is_by_arp(s))
+		return "the servers' gateway stays behind, unless it is an announced address; list it in \"floating\"";
+	return NULL;
 }

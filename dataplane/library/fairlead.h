@@ -290,13 +290,15 @@ int fairlead_backend_set(struct fairlead *lb, const char *service, const struct 
 int fairlead_backend_remove(struct fairlead *lb, const char *service, const struct fairlead_address *address, uint16_t port);
 int fairlead_backend_remove_named(struct fairlead *lb, const char *service, const char *name, uint16_t port);
 
-/* Stages the last commit of the previous handle with this run_dir. Call it first. -ENOENT: there is none since the boot or a detach. */
+/* Stages the last commit of the previous handle with this run_dir. Call it first. -ENOENT: there is none since the boot or a
+ * detach. */
 int fairlead_restore(struct fairlead *lb);
 
 /*
- * These read the configuration, with its staged changes. Those with arrays fill in at most count elements, and return how many there
- * are; set the size of the first element only. Pointers in a result are valid until the next change, commit or abort, or the next call of
- * the same function. A service comes with the counts of its ports and backends, but with NULL for the two arrays. self may be NULL.
+ * These read the configuration, with its staged changes. Those with arrays fill in at most count elements, and return how many
+ * there are; set the size of the first element only. Pointers in a result are valid until the next change, commit or abort, or the
+ * next call of the same function. A service comes with the counts of its ports and backends, but with NULL for the two arrays.
+ * self may be NULL.
  */
 int fairlead_settings_get(struct fairlead *lb, struct fairlead_settings *settings);
 int fairlead_nodes_get(struct fairlead *lb, struct fairlead_node *nodes, size_t count, const char **self);

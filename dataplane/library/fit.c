@@ -252,10 +252,10 @@ static int check_local(struct place *at)
 	if (refusal)
 		return refuse(at, "", "%s", refusal);
 	if (at->service->server_options.flags & LB_POOL_PROXY)
-		return refuse(
-		    at, "",
-		    "%s is this node, and a program on it cannot get the PROXY header; give it a service without \"proxy_protocol\"",
-		    ip_address_text(b->address).text);
+		return refuse(at, "",
+			      "%s is this node, and a program on it cannot get the PROXY header; "
+			      "give it a service without \"proxy_protocol\"",
+			      ip_address_text(b->address).text);
 	if (ip_address_is6(b->address) && IN6_IS_ADDR_UNSPECIFIED(&at->fit->host->primary6))
 		return refuse(at, "", "::1 stands for the uplink's IPv6 address, and it has none; give %s one",
 			      at->fit->mesh->uplink);
@@ -283,11 +283,11 @@ static int check_sources(struct place *at)
 	for (const struct ip_address *a = at->service->sources; a < at->service->sources + at->service->source_count; a++) {
 		if (static_is_own(at->fit->host, *a) || is_vip(mesh, *a) || failover_floats(mesh, *a))
 			continue;
-		refuse(
-		    at, ".sources",
-		    "%s is not an address of this node; add it to the interface towards the servers, to \"floating\", or to \"vips\" if "
-		    "keepalived brings it",
-		    ip_address_text(*a).text);
+		refuse(at, ".sources",
+		       "%s is not an address of this node; "
+		       "add it to the interface towards the servers, to \"floating\", or to \"vips\" if "
+		       "keepalived brings it",
+		       ip_address_text(*a).text);
 		if (!at->fit->await_network && !(running && mesh_sources_have(running->sources, running->source_count, *a)))
 			return -EINVAL;
 		tolerate(at);
@@ -439,10 +439,10 @@ static int check_floating(const struct fit *fit, struct error *error)
 		if ((ip_address_is6(a) ? subnets_find6(all, &a.in6) : subnets_find(all, ip_address_to4(a).s_addr)).ifindex ||
 		    static_is_own(fit->host, a))
 			continue;
-		err = error_set(
-		    error, -EINVAL,
-		    "floating[%u]: %s is in no subnet of a working interface; choose a free address on the link towards the servers",
-		    i, ip_address_text(a).text);
+		err = error_set(error, -EINVAL,
+				"floating[%u]: %s is in no subnet of a working interface; "
+				"choose a free address on the link towards the servers",
+				i, ip_address_text(a).text);
 		if (fit->await_network ||
 		    (fit->running && mesh_sources_have(fit->running->floating, fit->running->floating_count, a)))
 			err = tolerate(&at);

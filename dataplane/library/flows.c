@@ -16,18 +16,24 @@ static int open_flows(struct fairlead *lb, size_t imports)
 
 	if (err)
 		return err;
-	lb->copies = lb->copies ?: calloc(1, sizeof(*lb->copies));
+	if (!lb->copies)
+		lb->copies = calloc(1, sizeof(*lb->copies));
 	if (!lb->copies)
 		return library_out_of_memory();
 	library_drop_view(lb);
 	library_enter(lb);
-	while ((err = lb->ops->open_flows(lb->dp, imports, lb->copies)) > 0 && !library_write(lb, lb->committed, &error))
-		continue;
+	do /* 1: the tables have grown, and need the mesh again */
+		err = lb->ops->open_flows(lb->dp, imports, lb->copies);
+	while (err > 0 && !library_write(lb, lb->committed, &error));
 	library_leave(lb);
 	lb->copies->now_ns = dp_clock_ns(CLOCK_MONOTONIC);
 	if (err == -ENODATA)
 		return library_refuse(err, "no service has servers, so there are no flows; commit the services first");
-	return err > 0 ? library_fail(&error) : err ? library_refuse(err, "cannot reach the flow table: %s", strerror(-err)) : 0;
+	if (err > 0)
+		return library_fail(&error);
+	if (err)
+		return library_refuse(err, "cannot reach the flow table: %s", strerror(-err));
+	return 0;
 }
 
 static int close_flows(struct fairlead *lb, int result)
@@ -41,15 +47,18 @@ static int close_flows(struct fairlead *lb, int result)
 int fairlead_flows_export(struct fairlead *lb, uint64_t *cursor, struct fairlead_flow *flows, size_t count)
 {
 	LIBRARY_CALL(lb);
-	int made =
-	    cursor && flows && count ? open_flows(lb, 0) : library_refuse(-EINVAL, "give a cursor, and room for a flow at least");
+	int made = 0, err;
 	uint32_t entries, index;
 	struct copy copy;
 
-	if (made || !cursor || !flows)
-		return made;
+	if (!cursor || !flows || !count)
+		return library_refuse(-EINVAL, "give a cursor, and room for a flow at least");
+	err = open_flows(lb, 0);
+	if (err)
+		return err;
 	entries = (lb->copies->tables->director.director->group_mask + 1) * LB_CONN_WAYS;
-	for (index = *cursor >> 32 == entries ? (uint32_t)*cursor : 0; index < entries && (size_t)made < count; index++)
+	index = *cursor >> 32 == entries ? (uint32_t)*cursor : 0;
+	for (; index < entries && (size_t)made < count; index++)
 		if (copies_export(lb->copies, index, 0, &copy))
 			memcpy(&flows[made++], &copy, sizeof(copy));
 	*cursor = (uint64_t)entries << 32 | index;
@@ -60,7 +69,7 @@ int fairlead_flows_import(struct fairlead *lb, const struct fairlead_flow *flows
 {
 	LIBRARY_CALL(lb);
 	struct copy copy;
-	int taken;
+	int taken = 0, err;
 
 	if (count > INT_MAX || (count && !flows))
 		return library_refuse(-EINVAL, "flows: is NULL, or has more than %d elements", INT_MAX);
@@ -68,14 +77,18 @@ int fairlead_flows_import(struct fairlead *lb, const struct fairlead_flow *flows
 		if (flows[i].version != COPY_VERSION)
 			return library_refuse(-EPROTONOSUPPORT, "flows[%zu]: has version %u, and this release reads %d; upgrade it",
 					      i, flows[i].version, COPY_VERSION);
-		if (!copy_is_valid(memcpy(&copy, &flows[i], sizeof(copy))))
+		memcpy(&copy, &flows[i], sizeof(copy));
+		if (!copy_is_valid(&copy))
 			return library_refuse(-EINVAL,
 					      "flows[%zu]: is damaged; pass the bytes of fairlead_flows_export() unchanged", i);
 	}
-	taken = open_flows(lb, count);
-	if (taken)
-		return taken;
-	for (size_t i = 0; i < count; i++)
-		taken += copies_import(lb->copies, memcpy(&copy, &flows[i], sizeof(copy)), 0, age_ms) == COPY_TAKEN;
+	err = open_flows(lb, count);
+	if (err)
+		return err;
+	for (size_t i = 0; i < count; i++) {
+		memcpy(&copy, &flows[i], sizeof(copy));
+		if (copies_import(lb->copies, &copy, 0, age_ms) == COPY_TAKEN)
+			taken++;
+	}
 	return close_flows(lb, taken);
 }

@@ -209,7 +209,10 @@ static void wrong_arguments_change_nothing(void **state)
 	struct fairlead *other;
 
 	(void)state;
-	WORKS(set_service(lb, "a", 80, NULL, &b, 1) ?: fairlead_commit(lb) ?: fairlead_open(&user, &other) ?: fairlead_range_parse("0.0.0.0/0", &range));
+	WORKS(set_service(lb, "a", 80, NULL, &b, 1));
+	WORKS(fairlead_commit(lb));
+	WORKS(fairlead_open(&user, &other));
+	WORKS(fairlead_range_parse("0.0.0.0/0", &range));
 	b.weight = 8;
 	TRY(address_parse, ARG("10.0.0.1", "x"), POINTER(room));
 	TRY(range_parse, ARG("10.0.0.1", "x"), POINTER(room));
