@@ -141,6 +141,8 @@ LONGER = (
     "e2e/slow_start_test.ClusterServersTest",  # ServersTest
     "e2e/sources_test.EcmpTest",  # SourcesTest
     "e2e/survival_test.ClusterSurvivalTest",  # SurvivalTest
+    "e2e/server_names_test.ClusterNamesTest.test_faults_*",  # the same in the other mode
+    "e2e/server_names_test.StaticNamesTest.test_hundred_*",
     "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
     "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request
     "e2e/swarm_test.LoadTest.test_update_and_rollback_*",  # replace_test, proxies_test, conformance_test

@@ -37,8 +37,9 @@ static void judge_peer(json_t *all, const struct facts *f, const struct dp_sync_
 		     peer.text, (double)p->lag_ms / 1000, p->full, p->unknown, p->slow);
 	if (p->is_incomplete)
 		findings_cure(all, "%s",
-			      p->full ? "fairlead detach   # then start with a higher limits.flows"
-				      : "fairlead reload   # with the same file on all nodes");
+			      p->full
+				  ? "fairlead export   # raise limits.flows in that file, apply it, and reboot each node in turn"
+				  : "fairlead reload   # with the same file on all nodes");
 }
 
 /* A single balancer has promised no failover. */

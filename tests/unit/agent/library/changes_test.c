@@ -166,6 +166,65 @@ static void file_comes_back_after_a_torn_write(void **state)
 	assert_true(fairlead_agent_metrics(lb, FAIRLEAD_NO_HISTOGRAMS, &text) > 0 && !strstr(text, "_bucket"));
 }
 
+static void servers_by_name(void **state)
+{
+	struct fairlead_backend all[3] = {{.size = sizeof(*all), .name = "Pool.test"}, server(9, 1)};
+	struct fairlead_counters counters[3] = {{.size = sizeof(*counters)}};
+	struct fairlead_status status = {.size = sizeof(status)};
+	int32_t chosen[TRACES];
+
+	(void)state;
+	alone_write("/run/hosts", "10.1.0.1 pool.test\n10.1.0.2 pool.test\n");
+	assert_int_equal(mount("/run/hosts", "/etc/hosts", NULL, MS_BIND, NULL), 0);
+	WORKS(set_service(lb, "a", 80, "scheduler=fo", all, 2));
+	WORKS(fairlead_commit(lb));
+	trace(0, 0, chosen);
+	assert_int_equal(*chosen, 1);
+
+	all[0].weight = 2;
+	WORKS(fairlead_backend_set(lb, "a", &all[0]));
+	WORKS(fairlead_commit(lb));
+	restart();
+	trace(0, 0, chosen);
+	assert_int_equal(*chosen, 0);
+	WORKS(fairlead_status_get(lb, &status));
+	assert_int_equal(status.backends, 3);
+	assert_int_equal(fairlead_backend_counters(lb, "a", counters, 3), 2);
+	assert_int_equal(fairlead_backends_get(lb, "a", all, 3), 2);
+	assert_string_equal(all[0].name, "pool.test");
+
+	all[0].name = "10.1.0.1";
+	FAILS(fairlead_backend_set(lb, "a", &all[0]), EINVAL, "backends[2].name: \"10.1.0.1\" is no name");
+	all[1].name = "other.test";
+	FAILS(fairlead_backend_set(lb, "a", &all[1]), EINVAL, "takes the place of the address");
+	FAILS(fairlead_backend_remove_named(lb, "a", "pool.test", 81), ENOENT, "has no backend pool.test");
+	FAILS(fairlead_backend_remove_named(lb, "a", NULL, 0), EINVAL, "name");
+	WORKS(fairlead_backend_remove_named(lb, "a", "POOL.test", 0));
+	WORKS(fairlead_commit(lb));
+	WORKS(fairlead_status_get(lb, &status));
+	assert_int_equal(status.backends, 1);
+	assert_int_equal(umount("/etc/hosts"), 0);
+}
+
+static void options_of_servers_as_text(void **state)
+{
+	struct fairlead_service service = {.size = sizeof(service)};
+	struct fairlead_backend all[] = {server(1, 1), server(2, 1)};
+
+	(void)state;
+	all[1].forward = FAIRLEAD_FORWARD_GUE;
+	WORKS(set_service(lb, "a", 80, "on_down=reset scheduler=rr port_reuse=false gue_port=7000", all, 2));
+	assert_int_equal(fairlead_services_get(lb, &service, 1), 1);
+	assert_int_equal(service.flags, FAIRLEAD_RESET_ON_DOWN | FAIRLEAD_NO_PORT_REUSE);
+	assert_int_equal(service.gue_port, 7000);
+	assert_string_equal(service.options, "scheduler=rr");
+	FAILS(set_service(lb, "a", 80, "on_down=close", all, 2), EINVAL, "on_down: \"close\" is not known; use keep or reset");
+	FAILS(set_service(lb, "a", 80, "gue_port=65536", all, 2), EINVAL, "is not a port; use 1 to 65535");
+	FAILS(set_service(lb, "a", 80, "hairpin=true hairpin=false", all, 2), EINVAL, "is given twice");
+	WORKS(set_service(lb, "a", 80, "hairpin=false", all, 2));
+	FAILS(fairlead_commit(lb), EINVAL, "services[\"a\"].hairpin: applies only to");
+}
+
 /* A call with good arguments, and for each of them a wrong one. NULL is wrong too unless it is `optional`. */
 struct argument {
 	uintptr_t good, wrong;
@@ -355,8 +414,12 @@ static void print_cost(uint32_t services, const char *scheduler)
 
 int main(int argc, char **argv)
 {
-	const struct CMUnitTest tests[] = {TEST(seeded_history), TEST(file_comes_back_after_a_torn_write),
-					   TEST(wrong_arguments_change_nothing), TEST(helper_does_not_keep_the_lock),
+	const struct CMUnitTest tests[] = {TEST(seeded_history),
+					   TEST(file_comes_back_after_a_torn_write),
+					   TEST(wrong_arguments_change_nothing),
+					   TEST(helper_does_not_keep_the_lock),
+					   TEST(servers_by_name),
+					   TEST(options_of_servers_as_text),
 					   TEST(read_only_sysctls)};
 
 	alone_enter();

@@ -71,7 +71,7 @@ groups:
           summary: "{{ $labels.instance }} refuses new connections because its flow table is full"
           description: >-
             Established connections continue. Spread the tasks over more nodes, or make the servers close idle
-            connections. In static mode, limits.flows sets the size of a new table.
+            connections. In the mesh file, limits.flows sets the size of a new table.
       # The window bridges TCP's longest retransmission interval, 2 minutes. "for" outlasts the window, so that the burst
       # between a node's death and its mark stays quiet.
       - alert: FairleadSearchFails
