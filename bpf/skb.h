@@ -125,7 +125,8 @@ static __always_inline int fl_skb_icmp(struct __sk_buff *skb, const struct lb_ve
 	if (!fl_icmp_allowed())
 		return TC_ACT_SHOT;
 	whole = bpf_skb_change_tail(skb, LB_ETH_LEN + LB_ICMP_QUOTE, 0) != 0;
-	if (whole && bpf_skb_change_tail(skb, LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN, 0))
+	/* The helper refuses an skb that is marked as tunnelled. Its rest then follows as link padding. */
+	if (whole && bpf_skb_change_tail(skb, LB_ETH_LEN + LB_IP_MIN + LB_TCP_MIN, 0) && skb->gso_size)
 		return TC_ACT_SHOT;
 	if (bpf_skb_change_head(skb, LB_ICMP_ROOM, 0))
 		return TC_ACT_SHOT;
