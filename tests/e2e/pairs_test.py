@@ -14,7 +14,17 @@ from lab.tools import BUILD  # noqa: E402
 from pairs import cover, features, modes, network, report, trial  # noqa: E402
 
 SEED = int(os.environ.get("FL_SEED", 1))
-EJECTIONS = ("announced-source ipv4 before", "announced-source ipv6 after", "floating-source ipv4 after", "floating-source ipv6 announce")
+FIXED_ROWS = (  # the product has failed in each
+    "eject announced-source",
+    "eject announced-source ipv6 after",
+    "eject floating-source after",
+    "eject floating-source ipv6 announce",
+    "scheduler=fo",
+    "gue_port gue server.name server.forward",
+    "max_connections tasks",
+    "ring_size tasks",
+    "ring_size scheduler announced-source",
+)
 
 
 def fullest_rows(site):
@@ -35,9 +45,8 @@ class PairsTest(unittest.TestCase):
     maxDiff = None
 
     def test_each_key_in_a_cluster(self):
-        rows = fullest_rows(("cluster", "xdp"))
-        rows += [cover.Row.parse(f"eject cluster xdp {facts}") for facts in EJECTIONS]
-        rows += [cover.Row.parse("eject cluster xdp dr"), cover.Row.parse("ring_size cluster xdp tasks")]
+        rows = fullest_rows(("cluster", "tc"))
+        rows += [cover.Row.parse(f"{row} cluster tc") for row in FIXED_ROWS]
         if failures := report.failures(trial.run(rows)):
             self.fail("\n".join([f"FL_SEED={SEED}", *failures]))
 

@@ -51,8 +51,8 @@ def _made_values(service):
         values["forward"] = _other_forward(service)  # each server overrides it
     if service.has("scheduler") and not service.has("servers"):
         values["scheduler"] = "wlc"  # several nodes keep no turns
-    if key == "scheduler=fo":
-        values["scheduler"] = "fo"
+    if "=" in key:
+        values[word_of(key)] = key.partition("=")[2]
     if key == "on_down" and service.has("check"):
         values["check"] = STRICT_CHECK
     return values

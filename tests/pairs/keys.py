@@ -39,6 +39,7 @@ KEYS = {
     "announce": Key(probes.answers, "arp", "arp", awaits="none"),
     "allow": Key(probes.outsider_is_ignored, ALLOWED, ALLOWED),
     "scheduler": Key(probes.backends_keep_level, "wrr", "wrr"),
+    "scheduler=wlc": Key(probes.backends_keep_level),
     "scheduler=fo": Key(probes.only_a_serves, awaits="any"),
     "affinity": Key(probes.clients_stay, "10m", "10m", backends="b", spans=True),
     "max_connections": Key(probes.b_is_limited, probes.LIMIT, 1000, spans=True),

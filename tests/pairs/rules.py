@@ -30,7 +30,7 @@ NEEDS = {
     "?addresses ipv6": "families",  # for its control
     "?on_down servers": "check",
     "?timeouts servers": "server.max_connections",
-    "?scheduler=fo": "scheduler",
+    "?scheduler=fo|?scheduler=wlc": "scheduler",
 }
 
 # Sites that do not exist. With IPv6 servers the kernel would open DPDK's IPv4 flows too.
@@ -42,7 +42,7 @@ REFUSED = (
     f"sources|port_reuse|udp_one_reply nat|{DIRECT}",
     f"hairpin fullnat|{DIRECT}",
     "gue_port fullnat|nat|dr|ipip",
-    "udp_per_datagram affinity",
+    "udp_per_datagram affinity|?scheduler=wlc",
     "?scheduler=fo max_connections|slow_start|udp_per_datagram",
     "return|syn_cookies servers",
     "constraints static|library",
