@@ -130,7 +130,8 @@ void static_add_substitutes(const struct mesh *mesh, const struct host *host, st
 		sharing[i] = sharing_of(mesh, own_address(host, i));
 	for (uint32_t i = 0; all && sharing && i < count; i++) {
 		struct dp_substitute found = {.shared = own_address(host, i)};
-		int least = sharing[i] == ON_SERVERS ? 0 : ip_address_is6(found.shared) ? 64 : 128;
+		const int subnet_bits = ip_address_is6(found.shared) ? 64 : 128;
+		int least = sharing[i] == ON_SERVERS ? 0 : subnet_bits;
 
 		for (uint32_t other = 0; other < count; other++) {
 			if (sharing[other] < sharing[i] && (other < host->address_count) == (i < host->address_count) &&

@@ -14,12 +14,17 @@
 
 static bool differ(const char *one, const char *other)
 {
-	AUTO_FILE FILE *a = fopen(one, "re"), *b = fopen(other, "re");
+	AUTO_FILE FILE *a = fopen(one, "re");
+	AUTO_FILE FILE *b = fopen(other, "re");
 	int byte = 0;
 
-	while (a && b && byte != EOF)
-		if ((byte = getc(a)) != getc(b))
+	if (!a || !b)
+		return false;
+	while (byte != EOF) {
+		byte = getc(a);
+		if (byte != getc(b))
 			return true;
+	}
 	return false;
 }
 
@@ -28,8 +33,10 @@ static bool has_port(const char *list, unsigned long port)
 {
 	for (char *end;; list = end) {
 		const unsigned long first = strtoul(list + strspn(list, "s {,"), &end, 10);
-		const unsigned long last = *end == '-' || *end == ':' ? strtoul(end + 1, &end, 10) : first;
+		unsigned long last = first;
 
+		if (*end == '-' || *end == ':')
+			last = strtoul(end + 1, &end, 10);
 		if (first <= port && port <= last)
 			return true;
 		if (*end != ',')
@@ -44,21 +51,39 @@ static bool has_any(const char *line, const char *const *words)
 	return *words;
 }
 
-/* It refuses packets, or accepts only some, by a frontend's port or IPv4 address. */
-static bool filters_frontend(const char *rule, const struct lb_tables *tables)
+/* The IPv4 destination that a rule names, or 0. */
+static uint32_t destination_of(const char *rule)
 {
-	const char *ports = strstr(rule, "dport"), *to = strstr(rule, "ip daddr ") ?: strstr(rule, " -d ");
+	const char *to = strstr(rule, "ip daddr ");
 	char text[INET_ADDRSTRLEN] = "";
 	struct in_addr address = {0};
 
-	if (!has_any(rule, (const char *[]){" drop", " reject", "DROP", "REJECT", " saddr ", " -s ", " limit ", NULL}))
-		return false;
-	if (to && sscanf(to, "%*[^0-9]%15[0-9.]", text) == 1)
+	if (!to)
+		to = strstr(rule, " -d ");
+	if (!to)
+		return 0;
+	if (sscanf(to, "%*[^0-9]%15[0-9.]", text) == 1)
 		inet_pton(AF_INET, text, &address);
+	return address.s_addr;
+}
+
+/* It refuses packets, or accepts only some, by a frontend's port or else its IPv4 address. */
+static bool filters_frontend(const char *rule, const struct lb_tables *tables)
+{
+	static const char *const filters[] = {" drop", " reject", "DROP", "REJECT", " saddr ", " -s ", " limit ", NULL};
+	const char *ports = strstr(rule, "dport");
+	const uint32_t address_be = ports ? 0 : destination_of(rule);
+
+	if (!has_any(rule, filters))
+		return false;
 	FRONTENDS_FOR_EACH (tables, f) {
-		if (ports ? !strstr(rule, lb_port_is_udp(f.index) ? "tcp" : "udp") &&
-				has_port(ports + strlen("dport"), (uint16_t)f.index)
-			  : address.s_addr && address.s_addr == f.address_be)
+		const char *other_protocol = lb_port_is_udp(f.index) ? "tcp" : "udp";
+
+		if (address_be && address_be == f.address_be)
+			return true;
+		if (!ports || strstr(rule, other_protocol))
+			continue;
+		if (has_port(ports + strlen("dport"), (uint16_t)f.index))
 			return true;
 	}
 	return false;
@@ -66,33 +91,46 @@ static bool filters_frontend(const char *rule, const struct lb_tables *tables)
 
 static void find_bypassed_rule(struct facts *facts, const struct lb_tables *tables)
 {
+	static const char *const outbound[] = {"output", "postrouting", "egress", "OUTPUT", "POSTROUTING", NULL};
 	FILE *rules = popen(LIST_RULES, "re"); // NOLINT(cert-env33-c): a constant
 	bool is_ours = false, is_outbound = false;
 	char line[1024];
 
-	while (rules && !*facts->bypassed_rule && fgets(line, sizeof(line), rules)) {
-		const char *rule = line + strspn(line, "\t");
+	if (!rules)
+		return;
+	while (!*facts->bypassed_rule && fgets(line, sizeof(line), rules)) {
+		const size_t depth = strspn(line, "\t"); /* 0: a table, or a rule of iptables; 1: a chain */
+		const char *rule = line + depth;
 
-		if (rule == line)
+		if (depth == 0)
 			is_ours = strstr(line, "fairlead");
-		if (rule <= line + 1 || strstr(rule, " hook "))
-			is_outbound =
-			    has_any(rule, (const char *[]){"output", "postrouting", "egress", "OUTPUT", "POSTROUTING", NULL});
-		if (!is_ours && !is_outbound && filters_frontend(rule, tables))
+		if (depth <= 1 || strstr(rule, " hook "))
+			is_outbound = has_any(rule, outbound);
+		if (is_ours || is_outbound)
+			continue;
+		if (filters_frontend(rule, tables))
 			snprintf(facts->bypassed_rule, sizeof(facts->bypassed_rule), "%.*s", (int)strcspn(rule, "\n"), rule);
 	}
-	if (rules)
-		pclose(rules);
+	pclose(rules);
 }
 
-void facts_of_settings(struct facts *facts, const struct lb_tables *tables, const char *run_dir)
+static void find_edited_file(struct facts *facts, const char *run_dir)
 {
 	char applied[PATH_MAX], file[sizeof(facts->edited_file)];
 	struct stat status;
 
-	snprintf(applied, sizeof(applied), "%s/" DP_APPLIED_FILE, run_dir ?: DP_RUN_DIR);
-	if (!facts->status.containers && facts_read_line(file, sizeof(file), "%s.path", applied) && !stat(file, &status) &&
-	    S_ISREG(status.st_mode) && differ(file, applied))
+	snprintf(applied, sizeof(applied), "%s/" DP_APPLIED_FILE, run_dir);
+	if (!facts_read_line(file, sizeof(file), "%s.path", applied))
+		return;
+	if (stat(file, &status))
+		return;
+	if (S_ISREG(status.st_mode) && differ(file, applied))
 		memcpy(facts->edited_file, file, sizeof(file));
+}
+
+void facts_of_settings(struct facts *facts, const struct lb_tables *tables, const char *run_dir)
+{
+	if (!facts->status.containers)
+		find_edited_file(facts, run_dir ?: DP_RUN_DIR);
 	find_bypassed_rule(facts, tables);
 }
