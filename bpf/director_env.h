@@ -26,6 +26,34 @@ lb_inline uint32_t fl_director_tick(void)
 }
 #define LB_ENV_TICK(env) fl_director_tick()
 
+/* The tuple has no source, so that it fits no connection. */
+lb_global int fl_listens(LB_ENV_HOOK *hook, const struct lb_addr6 *addr6, uint32_t addr_be, uint32_t port_be, uint32_t udp)
+{
+	const uint64_t here = (uint64_t)BPF_F_CURRENT_NETNS;
+	struct bpf_sock_tuple tuple;
+	uint32_t size = sizeof(tuple.ipv4);
+	struct bpf_sock *socket;
+
+	__builtin_memset(&tuple, 0, sizeof(tuple));
+	if (addr6) {
+		__builtin_memcpy(tuple.ipv6.daddr, addr6, sizeof(*addr6));
+		tuple.ipv6.dport = (uint16_t)port_be;
+		size = sizeof(tuple.ipv6);
+	} else {
+		tuple.ipv4.daddr = addr_be;
+		tuple.ipv4.dport = (uint16_t)port_be;
+	}
+	if (udp)
+		socket = bpf_sk_lookup_udp(hook, &tuple, size, here, 0);
+	else
+		socket = bpf_sk_lookup_tcp(hook, &tuple, size, here, 0);
+	if (!socket)
+		return false;
+	bpf_sk_release(socket);
+	return true;
+}
+#define LB_ENV_LISTENS fl_listens
+
 #define FL_ACCESSOR(type, name, map)                             \
 	lb_inline type *name(struct lb_env *env, uint32_t index) \
 	{                                                        \

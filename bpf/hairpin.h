@@ -104,6 +104,8 @@ lb_global int fl_hairpin_request(struct __sk_buff *skb)
 
 	if (!config || !fl_hairpin_parse(skb, &p) || p.icmp)
 		return LB_HAIRPIN_LEAVE;
+	if (fl_directs && lb_hairpin_is_placed(&p))
+		return LB_HAIRPIN_LEAVE;
 	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_has_proxy(&env, p.daddr_be, p.dport_be)))
 		return LB_HAIRPIN_LEAVE;
 	if (p.fragment_later) {

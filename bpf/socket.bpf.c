@@ -180,6 +180,20 @@ lb_global int fl_has_listener(struct bpf_sock_addr *ctx, const struct lb_dial *d
 	return true;
 }
 
+/* lb_listens_on_frontend, for lb_peer.local. six: as fl_peer.asked_six. */
+lb_global int fl_keeps_frontend(struct bpf_sock_addr *ctx, const struct lb_dial *dial, uint32_t id, uint32_t six)
+{
+	const struct lb_server *server = FL_LOOKUP(fl_servers, id);
+	const struct lb_address6 *frontend;
+
+	if (!dial || !server || six == 1)
+		return false;
+	if (!six)
+		return lb_listens_on_frontend(ctx, server, 0, lb_dial_address(dial), dial->port_be, false);
+	frontend = FL_LOOKUP(fl_addresses6, six - 1);
+	return frontend && lb_listens_on_frontend(ctx, server, &frontend->addr, 0, dial->port_be, false);
+}
+
 #include "bpf/vip.h"
 
 /* What the hook returns: 1 to go on, 0 with an error. */
@@ -244,6 +258,10 @@ static __always_inline int fl_dial(struct bpf_sock_addr *ctx, uint32_t addr_be, 
 	if (lb_is_loopback(lb_dial_address(&dial)) && (!dial.home || (dial.udp && !six) || fl_has_listener(ctx, &dial, six)))
 		return 1;
 	verdict = lb_dial_any(&env, &dial, fl_directs, peer);
+	if (peer->local && fl_keeps_frontend(ctx, &dial, peer->local, six)) {
+		*peer = (struct lb_peer){0};
+		return 1;
+	}
 	if (verdict == LB_DIAL_CONNECT && (!dial.udp || six || dial.gateway_be))
 		fl_remember(sk, &dial, peer, six);
 	return fl_dialled(verdict, LB_REASON_SOCKET_LED, LB_REASON_SOCKET_REFUSED);

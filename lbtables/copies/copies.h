@@ -27,7 +27,7 @@ struct copy {
 	uint16_t server_port_be, tunnel_port_be;
 	uint32_t flags;        /* LB_CONN_* */
 	uint32_t handshake[3]; /* of the PROXY protocol (lb_record.h) */
-	uint8_t is_local;      /* the server runs on the sender, and sees the client. `forward` is nat then, for earlier releases */
+	uint8_t is_local;      /* the server runs on the sender, and sees the client. `forward` is nat then, or dr if one-way */
 	uint8_t zeros[3];
 };
 _Static_assert(sizeof(struct copy) == 112, "other nodes and the library's callers read it");

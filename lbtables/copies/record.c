@@ -67,15 +67,14 @@ struct copy copy_of_key(const struct copies *c, const struct entry *e)
 static bool is_private(const struct lb_conn *conn, const struct lb_server *server, bool is_shared)
 {
 	const uint32_t client_be = (uint32_t)conn->addrs, frontend_be = (uint32_t)(conn->addrs >> 32);
-	const bool is_one_way = conn->word & LB_CONN_ONE_WAY;
-	const bool has_one_way_server = server->forward >= LB_FORWARD_DR;
+	const bool is_translated = !(conn->word & LB_CONN_ONE_WAY);
 
 	if (conn->word & LB_CONN_BINDING) /* it may outlive its server */
 		return server->pool != conn->addrs >> 32 || server->addr_be != conn->to_addrs;
 	/* The node's own connections go to stand-ins, leave from its address, or are translated even for a dr server. */
 	if (server->forward == LB_FORWARD_FULLNAT && client_be == server->source_be && client_be == (uint32_t)conn->to_addrs)
 		return !is_shared;
-	return (uint16_t)frontend_be == LB_STAND_IN_BE || is_one_way != has_one_way_server;
+	return (uint16_t)frontend_be == LB_STAND_IN_BE || (is_translated && server->forward >= LB_FORWARD_DR);
 }
 
 /* A flow to the node's own server that is not `local` has another source than its client. */
@@ -85,7 +84,10 @@ static void encode_forward(struct copy *copy, const struct lb_server *server, ui
 	if (server->forward != LB_FORWARD_LOCAL)
 		return;
 	copy->is_local = (word & (LB_CONN_LOCAL | LB_CONN_BINDING)) != 0;
-	copy->forward = copy->is_local ? LB_FORWARD_NAT : LB_FORWARD_FULLNAT;
+	if (word & LB_CONN_ONE_WAY)
+		copy->forward = LB_FORWARD_DR;
+	else
+		copy->forward = copy->is_local ? LB_FORWARD_NAT : LB_FORWARD_FULLNAT;
 }
 
 bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role role, struct copy *copy)
@@ -170,8 +172,10 @@ static bool is_server_of(const struct lb_director_tables *t, uint32_t id, const 
 		return false;
 	if (!ip_address_equals(ip_address_of6(director_server_address(s)), ip_address_of6(copy->server)))
 		return false;
-	if (s->forward == LB_FORWARD_LOCAL || copy->is_local)
+	if (s->forward == LB_FORWARD_LOCAL)
 		return true;
+	if (copy->is_local) /* a program on the service's address has no use for a translated packet */
+		return copy->forward != LB_FORWARD_DR || s->forward >= LB_FORWARD_DR;
 	return s->forward == copy->forward && s->tunnel_port_be == copy->tunnel_port_be;
 }
 

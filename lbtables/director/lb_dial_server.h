@@ -133,6 +133,8 @@ lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dia
 	peer->server6 = lb_server_is_ipv6(server) ? (uint16_t)id : 0;
 	peer->addr_be = peer->server6 ? (uint32_t)(server->addr6.half[1] >> 32) : server->addr_be;
 	peer->port_be = server->port_be ? server->port_be : port.target_port_be;
+	if (server->forward == LB_FORWARD_LOCAL && dial->home && peer->port_be == dial->port_be)
+		peer->local = (uint16_t)id;
 	counters = lb_env_server_counters(env, id);
 	if (counters)
 		counters->flows++;

@@ -143,7 +143,10 @@ lb_inline uint32_t lb_direct_hops(struct lb_env *env, const struct lb_directed *
 	const struct lb_server *server = d->flow.conn.word & LB_CONN_ONE_WAY ? lb_env_server(env, lb_conn_server(d->flow.conn.word))
 									     : (const struct lb_server *)0;
 
-	return server && LB_PEEK(server->is_director) && p->ttl > LB_TTL_PLACED ? p->ttl - (uint32_t)LB_TTL_PLACED : hop;
+	if (!server || p->ttl <= LB_TTL_PLACED)
+		return hop;
+	/* A packet that stays on the node may pass the loopback interface, where lb_hairpin_is_placed must know it. */
+	return !hop || LB_PEEK(server->is_director) ? p->ttl - (uint32_t)LB_TTL_PLACED : hop;
 }
 
 /* lb_direct_forward_fast for any IPv4 packet that keeps its family. */

@@ -2,6 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_OPEN_H
 #define FL_LBTABLES_DIRECTOR_LB_OPEN_H
 /* Makes a flow: picks its server, takes a source port, and adds an entry for each direction. */
+#include "lbtables/director/lb_listener.h"
 #include "lbtables/director/lb_pool.h"
 #include "lbtables/director/lb_source_port.h"
 #include "lbtables/frontend/lb_rate.h"
@@ -161,6 +162,15 @@ lb_inline bool lb_expects_one_reply(uint32_t options, uint32_t published_be, uin
 						      target_be == LB_PORT_DNS_BE || target_be == LB_PORT_NTP_BE));
 }
 
+/* After lb_open_translate: a flow to a local server may keep its destination, or need another source. */
+lb_inline void lb_open_local(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+{
+	if (lb_listener_keeps_frontend(env, hook, &d->flow.conn))
+		return;
+	if (lb_port_is_from_node(env, d) || lb_port_is_from_peer(env, d))
+		d->flow.conn.word &= ~(uint64_t)LB_CONN_LOCAL;
+}
+
 /* Fills d->flow for d->pick.server. Returns LB_DIRECT_OPEN if it lacks only its entries, or else the verdict. */
 lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
@@ -178,15 +188,15 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 	if (d6 && !lb_open_families(d6, &d->flow.conn, server))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	forward = lb_open_translate(d, server, LB_ENV_HAIRPIN(env));
-	if (forward == LB_FORWARD_LOCAL && (lb_port_is_from_node(env, d) || lb_port_is_from_peer(env, d)))
-		d->flow.conn.word &= ~(uint64_t)LB_CONN_LOCAL;
+	if (forward == LB_FORWARD_LOCAL)
+		lb_open_local(env, hook, d);
 	d->flow.conn.word |= d->state & lb_conn_awaited(&d->flow.conn);
 	options = lb_conn_options(env, d->flow.conn.word);
 	if ((options & LB_POOL_BY_ARP) && forward != LB_FORWARD_LOCAL && !LB_ENV_HAIRPIN(env) && LB_ENV_ROUTED(env))
 		d->flow.conn.word |= LB_CONN_ROUTED;
 	if ((d->flow.conn.word & LB_CONN_UDP) && (options & LB_POOL_PER_DATAGRAM))
 		d->flow.conn.word |= LB_CONN_COUNTED;
-	if (forward >= LB_FORWARD_DR)
+	if (d->flow.conn.word & LB_CONN_ONE_WAY)
 		return LB_DIRECT_OPEN;
 	if (lb_port_masquerades(env, d, forward))
 		forward = LB_FORWARD_FULLNAT;

@@ -58,6 +58,12 @@ lb_cold int lb_hairpin_has_proxy(struct lb_env *env, uint32_t daddr_be, uint32_t
 	       lb_port_has_proxy(env, lb_port_read(env, index, lb_hairpin_frontend(env, daddr_be, port_be, false)));
 }
 
+/* Has the director sent this packet to a program that listens on the service's address (lb_listener.h)? */
+lb_inline bool lb_hairpin_is_placed(const struct lb_ip *p)
+{
+	return p->ttl == LB_TTL_PLACED && !lb_is_stand_in(p->daddr_be) && !lb_is_loopback(p->daddr_be);
+}
+
 enum { LB_HAIRPIN_DIRECTS = 1 << 0, LB_HAIRPIN_TCP = 1 << 1 };
 
 /* Is a packet on the loopback interface for a published port? enum lb_hairpin_verdict. */

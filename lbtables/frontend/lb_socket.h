@@ -41,6 +41,7 @@ struct lb_peer {
 	uint32_t addr_be;
 	uint16_t port_be;
 	uint16_t server6; /* not 0: this IPv6 server, whose address ends with addr_be */
+	uint16_t local;   /* not 0: this server on the node, at the port that the node's own socket has asked for */
 };
 
 enum lb_dialled {

@@ -1,13 +1,18 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """A balancer can be a server, and a server can be a client."""
+import json
+import socket
 import unittest
 
+from bound_program import BoundProgram, answers, ask_as_process, open_flows
 from dpdk_test import needs_dpdk
-from premises import FAMILIES, QUICK_CHECK, Premises, body_of
-from support import ask_udp
+from premises import FAMILIES, QUICK_CHECK, WAIT_S, Premises, body_of
+from support import ask_udp, wait_for
 from lab.machine import twin
-from lab.servers import ECHO, HTTP, VIP, VIP6, Programs
+from lab.servers import ECHO, HTTP, VIP, VIP6, Programs, Server, service
+
+BOUND = 7100  # the port of BoundProgram
 
 
 class BothRolesTest(Premises, unittest.TestCase):
@@ -34,10 +39,96 @@ class BothRolesTest(Premises, unittest.TestCase):
         for address in VIP, VIP6:
             self.assertEqual({ask_udp(self.client, address)[0][0] for _ in range(8)}, {"host1", "host2"})
 
-    def test_directors_that_have_the_address_check_each_other(self):
+    def assign_shared_addresses(self):
         for host in self.lab.hosts:
             for address in VIP, VIP6:
                 self.add(host, "address", f"{address} dev lo")
+
+    def serve_bound(self, servers, forward="dr", **keys):
+        self.serve(self.both(servers, BOUND, protocols=("tcp", "udp"), forward=forward, scheduler="rr", **keys))
+
+    def test_directors_listen_on_the_shared_address_alone(self):
+        self.assign_shared_addresses()
+        for host in self.lab.hosts:
+            self.enterContext(BoundProgram(host, (VIP, VIP6), BOUND))
+        Server.unwrap(self.lab.host(2))
+        self.addCleanup(self.lab.host(2).run, "tc filter delete dev eth0 ingress pref 1")
+        for forward in "dr", "ipip", "gue":
+            self.serve_bound(self.lab.hosts, forward, check={"type": "http", "port": HTTP, **QUICK_CHECK})
+            self.wait_health("up", *(family(host.ip) for host in self.lab.hosts for family in FAMILIES))
+            for address in VIP, VIP6:
+                flows = open_flows(self, self.client, address, BOUND, 2)
+                self.assertCountEqual(answers(flows), [f"host1 {address}", f"host2 {address}"] * 2, forward)
+
+    def test_each_client_reaches_a_program_on_the_shared_address(self):
+        self.assign_shared_addresses()
+        self.enterContext(BoundProgram(self.node, (VIP, VIP6), BOUND))
+        flows = {VIP: [], VIP6: []}  # they outlive the reloads
+        for forward, keys in ("dr", {}), ("ipip", {}), ("gue", {"udp_per_datagram": True}):
+            self.serve_bound([self.node], forward, **keys)
+            for address, made in flows.items():
+                for client in self.client, self.node:
+                    with self.subTest(forward=forward, address=address, client=client.name):
+                        made += open_flows(self, client, address, BOUND)
+                        self.assertEqual(set(answers(made)), {f"host1 {address}"})
+                        fragmented = open_flows(self, client, address, BOUND, kinds=[socket.SOCK_DGRAM])
+                        self.assertEqual(answers(fragmented, 5000), [f"host1 {address}"])
+                for protocol in "tcp", "udp":
+                    with self.subTest(forward=forward, address=address, protocol=protocol):
+                        self.assertEqual(ask_as_process(self.node, address, BOUND, protocol), f"host1 {address}")
+
+    def test_programs_on_the_shared_address_keep_their_connections_when_it_moves(self):
+        successor, ports = self.lab.host(2), (BOUND + 1, BOUND + 2)
+        self.assign_shared_addresses()
+        for host in self.lab.hosts:
+            for port in ports:
+                self.enterContext(BoundProgram(host, (VIP, VIP6), port))
+        services = self.both(self.lab.hosts, ports[0], forward="dr", scheduler="rr")
+        services += [service(f"loopback-{number}", ports[1], ports[1], [{"address": loopback}], addresses=[address], forward="dr")
+                     for number, address, loopback in ((4, VIP, "127.0.0.1"), (6, VIP6, "::1"))]
+        self.serve(services, nodes=self.lab.mesh()["nodes"], vips=[VIP, VIP6])
+        flows = [flow for address in (VIP, VIP6) for port in ports
+                 for flow in open_flows(self, self.client, address, port, 2, [socket.SOCK_STREAM])]
+        before, names = answers(flows), {made["name"] for made in services}
+
+        def known():
+            return sum(row["active"] for row in json.loads(successor.fairlead("backends", "--json")) if row["service"] in names)
+        wait_for(lambda: known() == len(flows), WAIT_S, "the successor has all flows")
+        self.addCleanup(self.farm.route, [self.node])
+        for host in successor, self.node:
+            self.farm.route([host])
+            self.assertEqual(answers(flows), before)
+
+    def test_a_program_on_the_nodes_address_goes_first(self):
+        self.assign_shared_addresses()
+        self.enterContext(BoundProgram(self.node, (VIP, VIP6), BOUND))
+        self.serve_bound([self.node])
+        for family in FAMILIES:
+            shared, own = family(VIP), family(self.node.ip)
+            earlier = open_flows(self, self.client, shared, BOUND)
+            before = answers(earlier)
+            self.enterContext(BoundProgram(self.node, [own], BOUND))
+            later = open_flows(self, self.client, shared, BOUND)
+            self.assertEqual(ask_as_process(self.node, shared, BOUND, "tcp"), f"host1 {own}")
+            self.assertEqual(set(answers(later)), {f"host1 {own}"})
+            self.assertEqual(answers(earlier), before)
+
+    def test_program_on_the_shared_address_is_reset_when_down(self):
+        self.assign_shared_addresses()
+        self.enterContext(BoundProgram(self.node, (VIP, VIP6), BOUND))
+        services = self.both([self.node], BOUND, forward="dr", on_down="reset")
+        self.serve(services)
+        flows = [flow for address in (VIP, VIP6) for flow in open_flows(self, self.client, address, BOUND, kinds=[socket.SOCK_STREAM])]
+        answers(flows)
+        for made in services:
+            made["backends"][0]["state"] = "down"
+        self.serve(services)
+        for flow in flows:
+            self.assertRaises(ConnectionResetError, flow.recv, 1)
+        wait_for(lambda: not self.node.output(f"ss -Htn state established sport = {BOUND}"), WAIT_S, "the program's ends are closed")
+
+    def test_directors_that_have_the_address_check_each_other(self):
+        self.assign_shared_addresses()
         self.check_directors_serve("rr", {"type": "http", **QUICK_CHECK})
 
     def test_listed_nodes_behind_ecmp_are_dr_servers(self):

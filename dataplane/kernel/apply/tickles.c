@@ -45,7 +45,7 @@ static void tickle(const struct lb_tables *tables, uint32_t index, const struct 
 						  .from_port = ntohs((uint16_t)ports),
 						  .to_port = ntohs((uint16_t)(ports >> 16)),
 						  .tcp_flags = LB_TCP_ACK},
-			  is_one_way ? &way : NULL);
+			  is_one_way && server->forward != LB_FORWARD_LOCAL ? &way : NULL);
 }
 
 static bool is_open_tcp(uint64_t word)
