@@ -45,15 +45,10 @@ static const char *scheduler_of(const struct rule_options *options)
 	return name;
 }
 
-static bool translates(const struct rule_server *server)
-{
-	return server->forward.method == RULE_NAT || server->forward.method == RULE_FULLNAT;
-}
-
 /* Only NAT changes the port. */
 static uint16_t port_of(const struct rule_service *service, const struct rule_server *server)
 {
-	return translates(server) && server->at.port ? server->at.port : service->port;
+	return rules_translates(server) && server->at.port ? server->at.port : service->port;
 }
 
 static uint32_t heaviest(const struct rule_service *service)
@@ -137,7 +132,7 @@ static bool fits(struct job *job, const struct rule_service *service, const stru
 static uint16_t target_of(const struct rule_service *service)
 {
 	SERVERS_FOR_EACH (server, service)
-		if (!translates(server) || !service->port)
+		if (!rules_translates(server) || !service->port)
 			return service->port;
 	return service->servers ? port_of(service, service->servers) : service->port;
 }
@@ -272,6 +267,27 @@ static void verify(struct job *job, struct place place, json_t *service, struct 
 	}
 }
 
+/* IPVS gives a service on FTP's port the data connections too, and its module ip_vs_ftp rewrites the addresses in the commands. */
+static void note_ftp(struct job *job, const struct rule_service *service)
+{
+	enum { FTP_PORT = 21 };
+	bool is_ftp = service->port == FTP_PORT, is_translated = false;
+
+	SERVERS_FOR_EACH (server, service) {
+		is_ftp |= port_of(service, server) == FTP_PORT;
+		is_translated |= rules_translates(server);
+	}
+	if (!is_ftp || service->udp)
+		return;
+	job_note(job, service->place,
+		 "FTP's data connections need more: add the servers' passive ports to this service's \"ports\", "
+		 "as {\"published\": \"30000-30999\"}, and give it an \"affinity\"");
+	if (is_translated)
+		job_note(job, service->place,
+			 "nothing rewrites FTP's commands as ip_vs_ftp does: clients must use passive mode, "
+			 "and IPv4 servers must name the service's address (vsftpd: pasv_address)");
+}
+
 static json_t *service_of(const struct rules *rules, const struct rule_service *service)
 {
 	struct job *job = rules->job;
@@ -286,6 +302,7 @@ static json_t *service_of(const struct rules *rules, const struct rule_service *
 		job_error(job, service->place, "a quorum needs weights of at most %d; lower them", LB_WEIGHT_MAX);
 	if (!service->servers && !job->errors)
 		job_note(job, service->place, "the service has no servers, so it refuses connections");
+	note_ftp(job, service);
 	put(made, "backends", backends);
 	SERVERS_FOR_EACH (server, service) {
 		/* A group repeats its servers in many services. */
@@ -327,9 +344,9 @@ static void put_nodes(const struct rules *rules, struct place file, json_t *mesh
 			push(nodes, json_pack("{ss ss}", "name", name_part(address).text, "vtep", ip_address_text(address).text));
 	if (!json_array_size(nodes)) {
 		if (rules->peers_place.file)
-			job_note(
-			    rules->job, rules->peers_place,
-			    "the directors copy their connections only if the file lists them; import again with --nodes OWN_ADDRESS,PEER_ADDRESS");
+			job_note(rules->job, rules->peers_place,
+				 "the directors copy their connections only if the file lists them; "
+				 "import again with --nodes OWN_ADDRESS,PEER_ADDRESS");
 		return;
 	}
 	put(mesh, "node", json_incref(json_object_get(json_array_get(nodes, 0), "name")));

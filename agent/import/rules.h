@@ -33,6 +33,11 @@ struct rule_server {
 	json_t *check; /* as in the mesh file; NULL: none */
 };
 
+static inline bool rules_translates(const struct rule_server *server)
+{
+	return server->forward.method == RULE_NAT || server->forward.method == RULE_FULLNAT;
+}
+
 struct rule_options {
 	const char *scheduler; /* NULL: wlc */
 	bool hash_port, one_packet;

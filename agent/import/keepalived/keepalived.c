@@ -292,10 +292,8 @@ static void read_other(struct reader *reader, const struct statement *block)
 			reader->script_user = line;
 		else if (statement_is(line, "lvs_sync_daemon"))
 			reader->rules->peers_place = line->place;
-		else if (
-		    statement_is(
-			line,
-			"notification_email smtp_alert smtp_alert_checker notify_fifo notify_fifo_script lvs_notify_fifo lvs_notify_fifo_script enable_snmp_checker enable_traps"))
+		else if (statement_is(line, "notification_email smtp_alert smtp_alert_checker notify_fifo notify_fifo_script "
+					    "lvs_notify_fifo lvs_notify_fifo_script enable_snmp_checker enable_traps"))
 			job_note(reader->job, line->place,
 				 "%s no longer reports on the servers; alert on the metrics, or use \"notify_down\"",
 				 line->words[0]);

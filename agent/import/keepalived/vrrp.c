@@ -15,14 +15,21 @@ struct vrrp {
 	const struct statement *obstacle; /* the first line that only keepalived can do */
 };
 
+static void add_obstacle(struct vrrp *v, const struct statement *line)
+{
+	if (!v->obstacle)
+		v->obstacle = line;
+}
+
 /* ADDRESS[/LENGTH] */
 static void add_address(struct vrrp *v, json_t *set, const struct statement *line)
 {
+	const char *text = job_copy(v->rules->job, line->words[0], strcspn(line->words[0], "/"));
 	struct ip_address address;
+	const bool is_address = ip_address_parse(text, &address);
 
-	if (!ip_address_parse(job_copy(v->rules->job, line->words[0], strcspn(line->words[0], "/")), &address) ||
-	    IN6_IS_ADDR_LINKLOCAL(&address.in6))
-		v->obstacle = v->obstacle ?: line;
+	if (!is_address || IN6_IS_ADDR_LINKLOCAL(&address.in6))
+		add_obstacle(v, line);
 	else
 		json_object_set_new(set, ip_address_text(address).text, json_true());
 }
@@ -37,7 +44,7 @@ static void read_line(struct vrrp *v, const struct statement *line)
 	} else if (statement_is(line, "lvs_sync_daemon_interface lvs_sync_daemon")) {
 		v->rules->peers_place = line->place;
 	} else if (!statement_is(line, PLAIN) && strncmp(line->words[0], "garp_", strlen("garp_")) != 0) {
-		v->obstacle = v->obstacle ?: line;
+		add_obstacle(v, line);
 	}
 }
 
@@ -56,17 +63,30 @@ static void read_instance(struct vrrp *v, const struct statement *block)
 		json_array_append_new(v->rules->nodes, json_string(json_object_iter_key(at)));
 }
 
-/* Marks the services' addresses false. Another address is the gateway of nat servers, or else that of a program on the node. */
+/* Marks those of the service's addresses false that VRRP moves, and counts them. */
+static uint32_t mark_moved(const struct vrrp *v, const struct rule_service *service)
+{
+	uint32_t moved = 0;
+
+	for (uint32_t i = 0; i < service->address_count; i++) {
+		const struct ip_address_text address = ip_address_text(service->addresses[i]);
+
+		if (!json_object_get(v->addresses, address.text))
+			continue;
+		json_object_set_new(v->addresses, address.text, json_false());
+		moved++;
+	}
+	return moved;
+}
+
+/* NULL, or the obstacle. An address of no service is the gateway of nat servers, or else that of a program on the node. */
 static const char *fit_services(const struct vrrp *v)
 {
 	bool has_nat = false;
 
 	for (const struct rule_service *s = v->rules->first; s; s = s->next) {
-		uint32_t moved = 0;
+		const uint32_t moved = mark_moved(v, s);
 
-		for (uint32_t i = 0; i < s->address_count; i++)
-			if (json_object_get(v->addresses, ip_address_text(s->addresses[i]).text))
-				moved += !json_object_set_new(v->addresses, ip_address_text(s->addresses[i]).text, json_false());
 		if (moved && moved < s->address_count)
 			return "a group with other addresses too";
 		has_nat |= moved && s->servers && s->servers->forward.method == RULE_NAT;
@@ -77,9 +97,42 @@ static const char *fit_services(const struct vrrp *v)
 	return json_object_size(v->addresses) ? NULL : "no address";
 }
 
+/* Does a server get packets for a moved address? Any of them may be a director, whose addresses the file need not name. */
+static bool has_direct_server(const struct vrrp *v)
+{
+	for (const struct rule_service *s = v->rules->first; s; s = s->next) {
+		if (!json_object_get(v->addresses, ip_address_text(s->addresses[0]).text))
+			continue;
+		for (const struct rule_server *server = s->servers; server; server = server->next)
+			if (!rules_translates(server))
+				return true;
+	}
+	return false;
+}
+
+static void announce(const struct vrrp *v, struct place instance)
+{
+	struct rules *rules = v->rules;
+	const bool is_first = !rules->announced;
+
+	job_note(rules->job, instance,
+		 "vrrp_instance becomes \"announce\": \"arp\", for which its addresses must be in a subnet of the directors");
+	if (is_first && has_direct_server(v))
+		job_note(rules->job, instance,
+			 "no interface of a director may have an announced address, so a server on a director must listen on its "
+			 "own address or on all; or keep vrrp_instance, remove \"announce\" and list the addresses in \"vips\"");
+	rules->announced = v->addresses;
+	if (!rules->peers_place.file)
+		rules->peers_place = instance;
+}
+
 void keepalived_vrrp_read(struct rules *rules, const struct statement *root)
 {
-	struct vrrp v = {rules, job_keep(rules->job, json_object()), job_keep(rules->job, json_object()), NULL, NULL};
+	struct vrrp v = {
+	    .rules = rules,
+	    .addresses = job_keep(rules->job, json_object()),
+	    .nodes = job_keep(rules->job, json_object()),
+	};
 	const char *obstacle;
 
 	STATEMENTS_FOR_EACH (block, root)
@@ -89,14 +142,9 @@ void keepalived_vrrp_read(struct rules *rules, const struct statement *root)
 	STATEMENTS_FOR_EACH (block, root) {
 		if (!statement_is(block, "vrrp_instance"))
 			continue;
-		if (obstacle) {
+		if (obstacle)
 			job_note(rules->job, block->place, "vrrp_instance stays with keepalived, because VRRP has %.60s", obstacle);
-			continue;
-		}
-		job_note(
-		    rules->job, block->place,
-		    "vrrp_instance becomes \"announce\": \"arp\", for which its addresses must be in a subnet of the directors");
-		rules->announced = v.addresses;
-		rules->peers_place = rules->peers_place.file ? rules->peers_place : block->place;
+		else
+			announce(&v, block->place);
 	}
 }

@@ -155,6 +155,35 @@ class OptionsTest(Case):
         self.assertEqual((made["udp_per_datagram"], made["check"]["source"]), (True, "10.2.0.254"))
 
 
+class FtpTest(Case):
+    RULES = "-A {0}\n-a {0} -r {1}\n"
+    BLOCK = "virtual_server 192.0.2.10 21 {\nprotocol TCP\nlb_kind %s\nreal_server 10.2.0.1 21 {}\n}\n"
+
+    def notes(self, kind, text):
+        status, _, said = run(kind, text=text)
+        self.assertEqual(status, 0, said)
+        return said
+
+    def test_translated_servers_must_name_the_service(self):
+        rules = (("-t 192.0.2.10:21", "10.2.0.1 -m"), ("-t 192.0.2.10:2121", "10.2.0.1:21 -m"),
+                 ("-t 192.0.2.10:21", "10.2.0.1:2121 -m"), ("-t [2001:db8::10]:21", "[2001:db8:2::1] -m"))
+        inputs = [("ipvsadm", self.RULES.format(*rule)) for rule in rules] + [("keepalived", self.BLOCK % kind) for kind in ("NAT", "FNAT")]
+        for kind, text in inputs:
+            with self.subTest(text):
+                said = self.notes(kind, text)
+                self.assertRegex(said, ':1: note: FTP.*"ports".*"affinity"')
+                self.assertRegex(said, ":1: note: .*ip_vs_ftp.*pasv_address")
+
+    def test_direct_servers_need_only_the_ports(self):
+        said = self.notes("keepalived", self.BLOCK % "DR")
+        self.assertIn("passive ports", said)
+        self.assertNotIn("ip_vs_ftp", said)
+
+    def test_other_services_get_no_note(self):
+        for frontend in "-u 192.0.2.10:21", "-t 192.0.2.10:22":
+            self.assertEqual(self.notes("ipvsadm", self.RULES.format(frontend, "10.2.0.1 -m")), "")
+
+
 class VrrpTest(Case):
     def convert(self, lines="", addresses="", kind="DR", before=""):
         status, out, said = run("keepalived", text=f"{before}\nvrrp_instance a {{\nstate MASTER\n{lines}\nvirtual_ipaddress {{\n"
@@ -166,6 +195,12 @@ class VrrpTest(Case):
         mesh, _ = self.convert("unicast_src_ip 10.2.0.8\nunicast_peer {\n10.2.0.9\n}", "10.2.0.254", "NAT")
         self.assertEqual((mesh["services"][0]["announce"], mesh["floating"], "vips" in mesh), ("arp", ["10.2.0.254"], False))
         self.assertEqual((mesh["node"], [node["vtep"] for node in mesh["nodes"]]), ("10.2.0.8", ["10.2.0.8", "10.2.0.9"]))
+
+    def test_a_director_that_may_serve_hears_that_no_interface_has_the_address(self):
+        for kind in "DR", "TUN", "TUN type gue port 6080":
+            self.assertRegex(self.convert(kind=kind)[1], ':2: note: no interface.*own address.*"vips"')
+        for keys in {"kind": "NAT"}, {"lines": "use_vmac"}:
+            self.assertNotIn("no interface", self.convert(**keys)[1])
 
     def test_an_instance_that_does_more_stays(self):
         for words, keys in (("notify_master", {"lines": "notify_master /bin/true"}), ("use_vmac", {"lines": "use_vmac"}),
