@@ -15,6 +15,10 @@ from lab.servers import ECHO, HTTP, VIP, VIP6, Programs, Server, service
 BOUND = 7100  # the port of BoundProgram
 
 
+def backends(host):
+    return json.loads(host.fairlead("backends", "--json"))
+
+
 class BothRolesTest(Premises, unittest.TestCase):
     hosts, servers = 2, ("one", "two", "inner")
 
@@ -23,6 +27,13 @@ class BothRolesTest(Premises, unittest.TestCase):
         super().setUpClass()
         for host in cls.lab.hosts:
             Programs(host).start(lines=())
+
+    def serve(self, services, hosts=None, **keys):
+        """A node also says "applied" when its addresses change, which the lab may take for the end of the reload."""
+        super().serve(services, hosts, **keys)
+        names = {made["name"] for made in services}
+        for host in hosts or self.lab.hosts:
+            wait_for(lambda host=host: names <= {row["service"] for row in backends(host)}, WAIT_S, f"{host.name} has the services")
 
     def check_directors_serve(self, scheduler, check=None, **keys):
         self.serve(self.both(self.lab.hosts, forward="dr", scheduler=scheduler, **({"check": check} if check else {}))
@@ -92,7 +103,7 @@ class BothRolesTest(Premises, unittest.TestCase):
         before, names = answers(flows), {made["name"] for made in services}
 
         def known():
-            return sum(row["active"] for row in json.loads(successor.fairlead("backends", "--json")) if row["service"] in names)
+            return sum(row["active"] for row in backends(successor) if row["service"] in names)
         wait_for(lambda: known() == len(flows), WAIT_S, "the successor has all flows")
         self.addCleanup(self.farm.route, [self.node])
         for host in successor, self.node:
