@@ -25,7 +25,7 @@ END
 
 
 class Kind:
-    """start() starts the programs. describe(label) is the beginning of a backend's entry in the file."""
+    """start() starts the programs, and update() applies a change. describe(label) is the beginning of a backend's entry in the file."""
 
     def __init__(self, service):
         self.service, self.site = service, service.site
@@ -49,7 +49,7 @@ class Kind:
     def _missing(self):
         return [label for label in entry.labels(self.service) if label not in self.service.backends]
 
-    async def grow(self):
+    async def update(self):
         await self.start()
         await self.site.reload()
 
@@ -126,15 +126,15 @@ class Tasks(Kind):
             path = await asyncio.to_thread(wait_for, self._new_network, START_S, "a task starts", every=0.3)
             self._run_program(label, path)
 
-    def _update(self):
+    def _try_update(self):
         path = f"/services/{self.service.name}"
         status, found = self._engine.ask("GET", path)
         if status == 200:
             status, _ = self._engine.ask("POST", f"{path}/update?version={found['Version']['Index']}", self._spec())
         return status == 200
 
-    async def grow(self):
-        await asyncio.to_thread(wait_for, self._update, START_S, "the service is scaled", every=1)
+    async def update(self):
+        await asyncio.to_thread(wait_for, self._try_update, START_S, "the service is updated", every=1)
         await self.start()
 
 

@@ -9,7 +9,7 @@ IDLE_SERVERS = {"server.state": "c", "server.backup": "d"}  # as companions, the
 def write(service):
     entry = {"name": service.name, "ports": _ports(service)}
     for key in KEYS:
-        if "." not in key and service.has(key) and KEYS[key].probed is not None:
+        if "." not in key and service.has(key) and _value(service, key) is not None:
             entry[key] = _value(service, key)
     entry |= _made_values(service)
     entry["backends"] = [_backend(service, label) for label in labels(service)]
@@ -121,4 +121,4 @@ def _leave_out(entry, key):
     elif key.startswith("server."):
         del entry["backends"][0][word_of(key)]
     else:
-        del entry[word_of(key)]
+        entry.pop(word_of(key), None)

@@ -17,7 +17,7 @@ ALLOWED = [*map(str, network.CLIENTS.values()), "10.99.0.0/24", twin("10.99.0.0"
 @dataclasses.dataclass(frozen=True)
 class Key:
     """
-    probed, beside  the values, unless entry.py makes them. A companion is in force, but disturbs no probe
+    probed, beside  the values, unless entry.py or the probe makes them. A companion is in force, but disturbs no probe
     backends        those that the service has at first
     awaits          which of them must answer before the probe begins: "all", "any" or "none"
     spans           the probe itself calls the failover, because it leaves state that must survive
@@ -45,7 +45,7 @@ KEYS = {
     "max_connections": Key(probes.b_is_limited, probes.LIMIT, 1000, spans=True),
     "rate": Key(probes.burst_is_cut, 2, 1000),
     "eject": Key(probes.closed_backend_is_avoided, "on", "on"),
-    "slow_start": Key(probes.new_backend_gets_little, "1h", "1s", backends="b"),
+    "slow_start": Key(probes.new_backend_gets_little, None, "1s", backends="b"),
     "ring_size": Key(probes.only_one_serves, 1, 1031, awaits="any"),
     "return": Key(probes.replies_skip_the_entry, "dsr", "dsr"),
     "syn_cookies": Key(probes.node_answers_syns, 2, 500, backends="b"),

@@ -152,3 +152,7 @@ class Site:
             hook = "tc"
         if hook != self.hook:
             raise RuntimeError(f"{self.holder.name} forwards by {hook}, and not by {self.hook}")
+        phase = "after" if self.has_failed_over.is_set() else "before"
+        has_had_traffic = any(service.has("servers", phase) for service in self.services)
+        if hook == "dpdk" and has_had_traffic and not shown["dpdk"]["sent"]:
+            raise RuntimeError(f"{self.holder.name}: the forwarder runs, but has sent nothing")

@@ -96,6 +96,8 @@ async def a_gets_little(service):
 
 
 async def new_backend_gets_little(service):
+    """The key comes once b serves, or b would be new too."""
+    await service.change("service", slow_start="1h")
     await service.add_a()
     return await a_gets_little(service)
 

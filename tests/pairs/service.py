@@ -167,11 +167,11 @@ class Service:
 
     async def change(self, where, **keys):
         self.changes[where] = keys
-        await self.site.reload()
+        await self.kind.update()
 
     async def add_a(self):
         self.serving += "a"
-        await self.kind.grow()
+        await self.kind.update()
         await self.wait_serving(len(self.serving))
 
     async def failover(self):
