@@ -63,6 +63,8 @@ class Modes(Premises):
             with open(host.daemon.log_path, "ab") as log:
                 host.daemon.process = host.popen(embedder_command(BUILD, "tc", host.name), text=True,
                                                  stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
+            cls.addClassCleanup(host.daemon.process.stdin.close)
+            cls.addClassCleanup(host.daemon.process.stdout.close)
 
     def setUp(self):
         self.zone = {NAME: [self.two.ip]}

@@ -73,6 +73,34 @@ class ServersInClusterTest(unittest.TestCase):
                 self.assertEqual([lab.client.curl(f"http://{host.ip}:8080/whoami").split()[0] for host in lab.hosts], ["one"] * 2)
                 self.assertEqual(len(connections.verdict().fine), CONNECTIONS)
 
+    def test_order_and_limits_wait_for_all_nodes(self):
+        with upgrades.lab_of(releases.build(releases.LATEST), hosts=2) as lab:
+            found_cluster(lab, managers=1)
+            farm, manager = Farm(lab), lab.host(1)
+            one, two = (farm.add(name).start() for name in ("one", "two"))
+            file = {"services": [service("web", 8080, HTTP, [two, one], scheduler="fo")]}
+
+            def apply(**keys):
+                return manager.engine.ask("PUT", "/fairlead/mesh", {**file, **keys}, SETTLE_S)
+
+            def upgrade(host):
+                host.engine.stop()
+                host.use_build(BUILD)
+                host.engine.start()
+
+            def answers():
+                return [lab.client.curl(f"http://{host.ip}:8080/whoami").split()[0] for host in lab.hosts]
+
+            self.assertEqual(apply()[0], 200)
+            upgrade(manager)
+            wait_for(lambda: apply()[0] == 200, SETTLE_S, "the new manager takes the file")
+            self.assertIn("the order of their addresses", str(apply()[1]))
+            self.assertRegex(apply(limits={"flows": 4096})[1]["message"], "fairlead.lb.limits.*host2|host2.*fairlead.lb.limits")
+            self.assertEqual(answers(), ["two"] * 2)
+            upgrade(lab.host(2))
+            wait_for(lambda: apply(limits={"flows": 4096})[0] == 200, SETTLE_S, "the cluster takes the limits")
+            self.assertEqual(answers(), ["one"] * 2)
+
 
 if __name__ == "__main__":
     unittest.main()

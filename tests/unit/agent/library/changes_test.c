@@ -166,6 +166,20 @@ static void file_comes_back_after_a_torn_write(void **state)
 	assert_true(fairlead_agent_metrics(lb, FAIRLEAD_NO_HISTOGRAMS, &text) > 0 && !strstr(text, "_bucket"));
 }
 
+/* That release's library wrote the file, for two services with two servers each. */
+static void commit_of_9bc188d2_comes_back(void **state)
+{
+	struct fairlead_backend all[2] = {{.size = sizeof(*all)}};
+
+	(void)state;
+	assert_int_equal(system("cp '" FIXTURES "/9bc188d2.committed' " SAVED), 0);
+	WORKS(fairlead_restore(lb));
+	assert_int_equal(fairlead_backends_get(lb, "b", all, 2), 2);
+	assert_int_equal(all[0].weight, 2);
+	assert_null(all[0].name);
+	assert_string_equal(all[1].check, "{\"port\":9}");
+}
+
 static void servers_by_name(void **state)
 {
 	struct fairlead_backend all[3] = {{.size = sizeof(*all), .name = "Pool.test"}, server(9, 1)};
@@ -418,6 +432,7 @@ int main(int argc, char **argv)
 					   TEST(file_comes_back_after_a_torn_write),
 					   TEST(wrong_arguments_change_nothing),
 					   TEST(helper_does_not_keep_the_lock),
+					   TEST(commit_of_9bc188d2_comes_back),
 					   TEST(servers_by_name),
 					   TEST(options_of_servers_as_text),
 					   TEST(read_only_sysctls)};

@@ -6,4 +6,5 @@ if not sanitize
   test('library_compatible', find_program('compatible_test.py'), args: libfairlead)
 endif
 test('library_changes', executable('test_library_changes', '../../agent/library/changes_test.c', alone,
+  c_args: '-DFIXTURES="@0@"'.format(meson.project_source_root() / 'tests/unit/agent/library'),
   link_with: libfairlead_agent, dependencies: [base_dep, unit_deps]), timeout: 300)
