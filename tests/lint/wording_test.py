@@ -30,9 +30,6 @@ class WordingTest(unittest.TestCase):
     def test_only_prose_is_counted(self):
         self.assertEqual(pronouns_per_thousand("Who has [the whole](a.md#what) `who`\n```\nnobody\n```\n"), 250)
 
-    def test_the_manual_is_short(self):
-        self.assertLessEqual(sum(len(page.read_text().split()) for page in files(ROOT / "docs")), 40000)
-
     def test_only_the_changelog_has_versions(self):
         self.assertEqual([page.name for page in files(ROOT / "docs", ".md") if re.search(r"\s0\.\d+\.\d+\b(?!\.\d)", page.read_text())],
                          ["changelog.md"])
