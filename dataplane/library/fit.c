@@ -10,6 +10,7 @@
 #include "dataplane/library/check.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/failover.h"
+#include "dataplane/library/idle_keys.h"
 #include "dataplane/library/position.h"
 #include "dataplane/library/rules.h"
 #include "dataplane/machine/neighbours.h"
@@ -468,24 +469,18 @@ static void warn_of_failover(const struct fit *fit, uint32_t first, uint32_t end
 	}
 }
 
-static bool has_idle_ring_size(const struct static_service *s)
-{
-	const struct director_service pool = {.server_count = s->backend_count, .balancing = s->balancing};
-
-	if (!s->has_servers || !s->backend_count || !s->ring_size)
-		return false;
-	return !director_ring_size(&pool);
-}
-
-/* Earlier releases took such files, so the rules cannot refuse them. */
+/* Of each that the running service has not had. */
 static void warn_of_idle_keys(struct place *at)
 {
-	if (!has_idle_ring_size(at->service))
-		return;
-	if (running_service(at) && has_idle_ring_size(running_service(at)))
-		return;
-	refuse(at, "", "\"ring_size\" has no effect, because its scheduler uses no ring; remove it, or use mh, sh or twos");
-	tolerate(at);
+	for (const struct idle_key *idle = idle_keys; idle->key; idle++) {
+		if (!idle->is_idle_in(at->service))
+			continue;
+		if (running_service(at) && idle->is_idle_in(running_service(at)))
+			continue;
+		refuse(at, "", "\"%s\" has no effect, because %s", idle->key, idle->why);
+		at->warned = false;
+		tolerate(at);
+	}
 }
 
 static int check_services(const struct fit *fit, uint32_t first, uint32_t end, struct error *error)

@@ -3,7 +3,7 @@ mesh_rules = static_library('mesh_rules', 'check.c', 'failover.c', 'mesh.c', 'po
 mesh_rules_dep = declare_dependency(link_with: mesh_rules, dependencies: lbtables_dep)
 
 library_sources = files('abi.c', 'capacity.c', 'commit.c', 'convert.c', 'counters.c', 'describe.c', 'entries.c', 'fit.c', 'flows.c', 'handle.c', 'host.c', 'in_process.c', 'pinned.c',
-  'kept_ports.c', 'partial.c', 'quiet.c', 'read_back.c', 'run_file.c', 'saved.c', 'stage.c', 'trace.c', 'work.c')
+  'idle_keys.c', 'kept_ports.c', 'partial.c', 'quiet.c', 'read_back.c', 'run_file.c', 'saved.c', 'stage.c', 'trace.c', 'work.c')
 library_deps = [mesh_rules_dep, user_dep, dataplane_dep, threads_dep]
 library = static_library('library', library_sources,
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')], dependencies: library_deps)

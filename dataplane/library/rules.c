@@ -32,13 +32,19 @@ static int check_vtep(const struct static_node *first, const struct static_node 
 	return 0;
 }
 
+bool mesh_publishes(const struct static_service *s, uint8_t protocol)
+{
+	for (uint32_t i = 0; i < s->port_count; i++)
+		if (s->ports[i].protocol == protocol)
+			return true;
+	return false;
+}
+
 static int check_options(const struct static_service *s, struct error *error)
 {
+	const bool has_tcp = mesh_publishes(s, IPPROTO_TCP);
 	struct error why;
-	bool has_tcp = false;
 
-	for (uint32_t i = 0; i < s->port_count; i++)
-		has_tcp |= s->ports[i].protocol == IPPROTO_TCP;
 	if (balancing_check(&s->balancing, &why) || (!has_tcp && balancing_check_without_tcp(&s->balancing, &why)))
 		return REFUSE(": %s", why.message);
 	return 0;
@@ -176,19 +182,11 @@ static int check_sources(const struct static_service *s, struct error *error)
 	return s->source_count ? check_used(s, "sources", LB_FORWARD_FULLNAT, error) : 0;
 }
 
-static bool publishes(const struct static_service *s, uint8_t protocol)
-{
-	for (uint32_t i = 0; i < s->port_count; i++)
-		if (s->ports[i].protocol == protocol)
-			return true;
-	return false;
-}
-
 static int check_effect(const struct static_service *s, const struct server_option *option, struct error *error)
 {
 	const char *protocol = option->protocol == IPPROTO_TCP ? "TCP" : "UDP";
 
-	if (option->protocol && !publishes(s, option->protocol))
+	if (option->protocol && !mesh_publishes(s, option->protocol))
 		return REFUSE(".%s: applies only to %s, and the service publishes no %s port; remove it", option->key, protocol,
 			      protocol);
 	if (option->needs_forward)

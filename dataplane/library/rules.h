@@ -20,4 +20,5 @@ struct mesh_servers_tally {
 	uint32_t services, servers;
 };
 const char *mesh_servers_tally(struct mesh_servers_tally *tally, const struct static_service *service);
+bool mesh_publishes(const struct static_service *service, uint8_t protocol);
 #endif

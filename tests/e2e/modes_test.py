@@ -170,6 +170,27 @@ class SameFilesTest(Modes, unittest.TestCase):
         for part in "224.0.0.1 is left out", "absent.test. does not resolve", "stands for 2 servers", '"ring_size" has no effect':
             self.assertEqual(sum(part in line for line in lines[0]), 1, (part, lines[0]))
 
+    def test_keys_without_effect_get_a_warning(self):
+        udp, both = ("udp",), ("tcp", "udp")
+        by_nat = {"address": self.one.ip, "forward": "nat"}
+        limited = {"address": self.one.ip, "max_connections": 5}
+        for_tcp = {"max_connections": 5, "port_reuse": False, "timeouts": {"tcp": "1m", "udp": "1m"}}
+        for_fullnat = {"sources": [VIP], "port_reuse": False, "udp_one_reply": True}
+        cases = [
+            (web(self.one, protocols=udp, **for_tcp), ["max_connections", "port_reuse", "timeouts.tcp"]),
+            (web(self.one, **for_tcp), ["timeouts.udp"]),
+            (web(limited, protocols=udp), ["max_connections"]),
+            (web(self.one, protocols=both, **for_tcp), []),
+            (web(self.one, protocols=udp, udp_one_reply=False, udp_per_datagram=True), ["udp_one_reply"]),
+            (web(by_nat, self.two, protocols=both, **for_fullnat), []),
+            (web(by_nat, protocols=both, **for_fullnat), ["sources", "port_reuse", "udp_one_reply"]),
+        ]
+        expected = []
+        for entry, keys in cases:
+            self.load(entry, vips=[VIP])
+            expected += keys
+            self.wait_all(lambda host: re.findall(r'"([\w.]+)" has no effect', " ".join(self.logged(host, "warning"))), expected)
+
     def test_server_on_the_node_outlives_a_link_local_address(self):
         """The kernel lists an address of a narrower scope first. The program listens on the uplink's own address alone."""
         def connects(host):
