@@ -31,6 +31,12 @@ class ExportsTest(unittest.TestCase):
         code = re.sub(r"/\*.*?\*/", "", HEADER.read_text(encoding="utf-8"), flags=re.DOTALL)
         self.assertEqual(set(re.findall(r"\b(fairlead_\w+)\(", code)), {name.split("@")[0] for name in symbols("--defined-only")})
 
+    def test_the_debian_packages_list_each_version(self):
+        versions = {name.split("@")[-1] for name in symbols("--defined-only")}
+        for package in "libfairlead0", "libfairlead-agent0":
+            listed = (HERE.parents[3] / f"debian/{package}.symbols").read_text(encoding="utf-8")
+            self.assertEqual(set(re.findall(r"\(symver\)(\S+)", listed)), versions, package)
+
     def test_it_cannot_fork_exit_or_handle_signals(self):
         self.assertEqual({name.split("@")[0] for name in symbols("--undefined-only")} & FORBIDDEN, set())
 
