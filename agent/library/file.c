@@ -28,14 +28,11 @@ static int check_options(const struct fairlead *lb, const struct mesh *mesh)
 	return 0;
 }
 
-static void stage_limits(const struct mesh *file, struct mesh *staged)
+static void stage_limits(const struct fairlead *lb, const struct mesh *file, struct mesh *staged)
 {
-	if (file->flows_max)
-		staged->flows_max = file->flows_max;
-	if (file->slots_max)
-		staged->slots_max = file->slots_max;
-	if (file->backends_max)
-		staged->backends_max = file->backends_max;
+	staged->flows_max = file->flows_max ?: lb->max_flows;
+	staged->slots_max = file->slots_max ?: lb->max_slots;
+	staged->backends_max = file->backends_max ?: lb->max_backends;
 }
 
 int fairlead_agent_stage_file(struct fairlead *lb, const char *text, size_t length, const char *node)
@@ -56,6 +53,6 @@ int fairlead_agent_stage_file(struct fairlead *lb, const char *text, size_t leng
 	if (err)
 		fairlead_abort(lb);
 	else
-		stage_limits(mesh, lb->staged);
+		stage_limits(lb, mesh, lb->staged);
 	return err;
 }

@@ -29,9 +29,10 @@ struct fairlead {
 	const struct library_view_ops *view_ops;
 	int (*check_driver)(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error); /* its refusals; may be NULL */
 	struct dp_options dp_options;                                                               /* it owns the strings */
-	struct dataplane *dp;                                                                       /* NULL: not attached */
-	void *view;                     /* for counters, until the tables may change */
-	struct library_server *servers; /* an index of the view's; NULL: not built */
+	uint64_t max_flows, max_slots, max_backends; /* of its options, for a mesh file without limits */
+	struct dataplane *dp;                        /* NULL: not attached */
+	void *view;                                  /* for counters, until the tables may change */
+	struct library_server *servers;              /* an index of the view's; NULL: not built */
 	uint32_t server_count;
 	int32_t *corrections;      /* by server; NULL: not counted */
 	struct outliers *outliers; /* NULL: FAIRLEAD_MODE_IN_PROCESS */

@@ -208,11 +208,16 @@ struct lb_tables sizes_capacity_of_new(const struct dp_options *o)
 				  .director.cell_count = new_entries(o, XDP_MAP_CELLS) * per_entry};
 }
 
-static bool has_other_size(const struct dp_options *o, enum xdp_map map)
+/* Without a limit: whether a former one keeps the table from growing. */
+static bool has_other_size(const struct dp_options *o, enum xdp_map map, uint64_t limit)
 {
 	const uint32_t pinned = pins_entries(o->pin_dir ?: DP_PIN_DIR, map);
 
-	return pinned && pinned != new_entries(o, map);
+	if (!pinned)
+		return false;
+	if (!limit)
+		return capacity_of(o, map, false) < map_rows[map].entries;
+	return pinned != new_entries(o, map);
 }
 
 int sizes_check_limits(const struct dp_options *o, const struct dp_mesh *mesh, struct error *warning)
@@ -238,7 +243,7 @@ int sizes_check_limits(const struct dp_options *o, const struct dp_mesh *mesh, s
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
 		const bool is_used = rows[i].is_for_servers ? has_servers : has_others;
 
-		if (!is_used || !rows[i].limit || !has_other_size(o, rows[i].map))
+		if (!is_used || !has_other_size(o, rows[i].map, rows[i].limit))
 			continue;
 		return error_set(warning, -ESTALE,
 				 "limits.%s: the table keeps its present size until the node's next boot; "
