@@ -258,10 +258,14 @@ static void tell_of_pools(const struct director *d, const Fl__Survey *question, 
 			json_object_set_new(entry_of(services, p->file->services->name), "spare", json_true());
 	}
 	for (uint32_t i = 0; i < d->mesh->service_count; i++) {
-		const char *problem = supervisor_problem(d->supervisor, i);
+		json_t *problems = supervisor_problems(d->supervisor, i);
+		json_t *entry;
 
-		if (problem)
-			json_object_set_new(entry_of(services, d->mesh->services[i].name), "problem", json_string(problem));
+		if (!problems)
+			continue;
+		entry = entry_of(services, d->mesh->services[i].name);
+		json_object_set(entry, "problem", json_array_get(problems, 0));
+		json_object_set(entry, "problems", problems);
 	}
 }
 

@@ -23,7 +23,7 @@ int resolver_fd(const struct resolver *resolver);
 /* When that is readable; more calls do no harm. True: a name has changed, or is no longer pending. */
 bool resolver_work(struct resolver *resolver);
 
-/* Replaces the service's servers that have come of names. Those that the rules or the machine refuse are left out, with a
+/* Adds the servers of the service's names to its listed ones. Those that the rules or the machine refuse are left out, with a
  * warning. */
 void resolver_expand(const struct resolver *resolver, const struct fit *fit, struct static_service *service);
 

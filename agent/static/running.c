@@ -10,6 +10,7 @@
 
 #include "agent/network/access_file.h"
 #include "agent/static/agent.h"
+#include "agent/static/departed.h"
 #include "agent/static/stage.h"
 #include "control/base/cleanup.h"
 #include "control/base/notify.h"
@@ -258,6 +259,8 @@ int running_override(struct running *r, const char *const *words, size_t count, 
 	struct error error = {0};
 	int err = supervisor_command(supervisor, words, count, reply);
 
+	if (err == -ENOENT && !strcmp(words[0], "drain") && departed_connections(r->lb, words, count))
+		return error_set(reply, 0, OVERRIDES_HAS_LEFT, words[count - 1]);
 	if (err)
 		return err;
 	err = library_refresh(r->lb, &error);
@@ -300,10 +303,11 @@ int running_count(struct running *r, const char *const *words, size_t count, str
 	const struct mesh *mesh = supervisor_mesh(agent_supervisor(r->lb));
 	const char *service = count > 2 ? words[1] : NULL;
 	struct count found = {.lb = r->lb};
+	const int err = overrides_select(mesh, service, words[count - 1], count_connections, &found, reply);
 
-	if (overrides_select(mesh, service, words[count - 1], count_connections, &found, reply))
-		return reply->code;
-	return error_set(reply, 0, "%" PRIu64, found.open);
+	if (err && err != -ENOENT)
+		return err;
+	return error_set(reply, 0, "%" PRIu64, found.open + departed_connections(r->lb, words, count));
 }
 
 /* The library tries again after a failure, so a series of them is logged once. */

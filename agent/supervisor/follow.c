@@ -12,6 +12,7 @@
 enum {
 	SLICE_MS = 20, /* then a cluster's loop gets a turn, for Raft's heartbeats */
 	PENDING_MS = 100,
+	NAMES_WAIT_MS = 2500, /* a little longer than one name stays pending */
 };
 
 static int out_of_memory(struct error *error)
@@ -149,11 +150,21 @@ static int set_checks(struct supervisor *s, struct error *error)
 	return error->code;
 }
 
+/* Verdicts wait as well, so a series of new names that get no answer must not prolong it. */
+static bool waits_for_names(struct supervisor *s)
+{
+	if (!s->is_unfinished || s->options.mode != SUPERVISOR_CLUSTER || !resolver_is_pending(s->resolver))
+		return false;
+	if (!s->names_due_ms)
+		s->names_due_ms = dp_now_ms() + NAMES_WAIT_MS;
+	return dp_now_ms() < s->names_due_ms;
+}
+
 int supervisor_advance(struct supervisor *s, struct error *error)
 {
 	const uint64_t until_ms = dp_now_ms() + SLICE_MS;
 
-	if (s->is_unfinished && s->options.mode == SUPERVISOR_CLUSTER && resolver_is_pending(s->resolver))
+	if (waits_for_names(s))
 		return -EAGAIN;
 	for (uint32_t i = 0; s->is_unfinished && i < s->mesh->service_count; i++) {
 		if (!s->services[i].is_due)
@@ -175,7 +186,9 @@ int supervisor_wait_ms(const struct supervisor *s)
 {
 	if (!s->is_unfinished)
 		return -1;
-	return resolver_is_pending(s->resolver) ? PENDING_MS : 1;
+	if (resolver_is_pending(s->resolver) && dp_now_ms() < s->names_due_ms)
+		return PENDING_MS;
+	return 1;
 }
 
 static void await_names(struct supervisor *s)
@@ -223,6 +236,7 @@ void supervisor_settle(struct supervisor *s)
 {
 	const size_t count = s->overrides.count;
 
+	s->names_due_ms = 0;
 	(void)resolver_set(s->resolver, s->mesh, true); /* it has all these names */
 	overrides_apply(&s->overrides, s->mesh);
 	if (s->overrides.count != count)

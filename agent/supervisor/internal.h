@@ -13,10 +13,10 @@ struct supervised {
 	bool is_due;                      /* for supervised_derive */
 	struct static_backend *previous;  /* the last result of that, while is_due. Its pointers may dangle */
 	uint32_t previous_count;
-	bool cannot_check;    /* so its servers count as failed */
-	bool retries;         /* a program or a route may yet come */
-	struct error problem; /* as supervisor_problem has it */
-	uint64_t *warnings;   /* digests of those that are logged and still hold */
+	bool cannot_check;  /* so its servers count as failed */
+	bool retries;       /* a program or a route may yet come */
+	json_t *problems;   /* as supervisor_problems has them */
+	uint64_t *warnings; /* digests of those that are logged and still hold */
 	size_t warning_count;
 	uint64_t updated; /* a digest of its weights and states at the last supervisor_update */
 };
@@ -30,7 +30,8 @@ struct supervisor {
 	bool lacks_checks;           /* the last attempt to set them has failed */
 	uint64_t generation;
 	uint64_t retry_ms;
-	unsigned int news; /* for the next supervisor_work */
+	uint64_t names_due_ms; /* when a cluster's node stops waiting for new names; 0: it has not waited since it settled */
+	unsigned int news;     /* for the next supervisor_work */
 	struct error logged;
 
 	int events;            /* an epoll set */

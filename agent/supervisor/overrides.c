@@ -7,6 +7,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/base/json_file.h"
+#include "dataplane/library/rules.h"
 #include "dataplane/library/run_file.h"
 #include "lbtables/array.h"
 
@@ -151,6 +152,13 @@ static void set(struct static_backend *b, const struct override *o)
 		b->state = (enum dp_state)o->value;
 }
 
+static void set_by_name(struct static_backend *b, const struct override *o)
+{
+	set(b, o);
+	if (o->is_weight)
+		b->weight = mesh_resolved_weight(b, b->weight);
+}
+
 /* False: it has ended. */
 static bool apply_one(const struct override *o, const struct mesh *mesh, const struct static_service *s)
 {
@@ -166,7 +174,7 @@ static bool apply_one(const struct override *o, const struct mesh *mesh, const s
 		set(b, o);
 		for (uint32_t j = 0; mesh_is_name(b) && j < s->backend_count; j++)
 			if (s->backends[j].name == b->name)
-				set(&s->backends[j], o);
+				set_by_name(&s->backends[j], o);
 		return true;
 	}
 	return o->was == NO_VALUE && mesh_has_names(s);
@@ -243,6 +251,15 @@ struct host_port overrides_host_port(const struct static_backend *b)
 
 	snprintf(at.host, sizeof(at.host), "%s", ip_address_is_set(b->address) ? ip_address_text(b->address).text : b->name);
 	return at;
+}
+
+bool overrides_means(const struct host_port *meant, const char *server)
+{
+	struct host_port at;
+
+	if (!host_port_parse(server, &at) || strcmp(at.host, meant->host) != 0)
+		return false;
+	return !meant->port || !at.port || at.port == meant->port;
 }
 
 /* The backend that a user means. */
@@ -445,6 +462,20 @@ struct command {
 	struct override_result last;
 };
 
+/* `later` is for the backend b. One for a name also ends those for its single addresses. */
+static bool replaces(const struct override *later, const struct override *earlier, const struct static_service *s,
+		     const struct static_backend *b)
+{
+	if (has_same_key(later, earlier))
+		return true;
+	if (!mesh_is_name(b) || later->is_weight != earlier->is_weight || strcmp(earlier->service, s->name) != 0)
+		return false;
+	for (uint32_t i = 0; i < s->backend_count; i++)
+		if (s->backends[i].name == b->name && covers(earlier, s, &s->backends[i]))
+			return true;
+	return false;
+}
+
 static int set_override(void *context, const struct static_service *s, const struct static_backend *b, struct error *error)
 {
 	struct command *c = context;
@@ -461,7 +492,7 @@ static int set_override(void *context, const struct static_service *s, const str
 		return error_set(error, -EINVAL, "%s: backend %s is down and has no \"interface\"; add that to the file", s->name,
 				 o.backend.host);
 	for (size_t i = 0; i < c->next.count; i++)
-		if (!has_same_key(&c->next.at[i], &o))
+		if (!replaces(&o, &c->next.at[i], s, b))
 			c->next.at[kept++] = c->next.at[i];
 	c->next.count = kept;
 	c->last = (struct override_result){s, b, c->last.count + 1};

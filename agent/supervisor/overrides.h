@@ -16,6 +16,8 @@
 #include "dataplane/library/mesh.h"
 
 #define OVERRIDES_FILE "overrides"
+/* The answer to `drain` for a server that has left, but still has connections. */
+#define OVERRIDES_HAS_LEFT "backend %s has left, and gets no new connections"
 
 /* It starts as zeros. */
 struct overrides {
@@ -52,6 +54,8 @@ size_t overrides_end(struct overrides *all, const struct mesh *mesh, const struc
 void overrides_export(const struct overrides *all, json_t *file);
 
 struct host_port overrides_host_port(const struct static_backend *backend);
+/* Whether a user's words may mean the server that a list shows as ADDRESS or ADDRESS:PORT. */
+bool overrides_means(const struct host_port *meant, const char *server);
 /* Calls visit for the backend that the user means, or with the service NULL for that host in all services. Stops at an error. */
 typedef int backend_visitor(void *context, const struct static_service *service, const struct static_backend *backend,
 			    struct error *error);

@@ -8,11 +8,14 @@
 #include "lbtables/array.h"
 #include "lbtables/rules/ring.h"
 
+enum { PROBLEMS_MAX = 32 };
+
 void supervised_free(struct supervised *service, struct static_service *in_force)
 {
 	free(in_force->backends);
 	free(in_force->named);
 	free(service->previous);
+	json_decref(service->problems);
 	free(service->warnings);
 	mesh_service_release(&service->configured);
 }
@@ -168,11 +171,13 @@ static void log_if_new(void *context, struct error *warning)
 
 static void note_problem(void *context, struct error *warning)
 {
-	const struct warnings *warnings = context;
+	struct supervised *service = ((struct warnings *)context)->service;
 
 	log_if_new(context, warning);
-	if (!warnings->service->problem.code)
-		warnings->service->problem = *warning;
+	if (!service->problems)
+		service->problems = json_array();
+	if (json_array_size(service->problems) < PROBLEMS_MAX)
+		json_array_append_new(service->problems, json_string(warning->message));
 }
 
 static void drop_checks(struct static_service *in_force)
@@ -248,7 +253,7 @@ static bool is_same_server(const struct static_backend *a, const struct static_b
 		return false;
 	if (a->backup != b->backup || a->rank != b->rank)
 		return false;
-	return !b->name || a->file_weight == b->file_weight;
+	return a->record_weight == b->record_weight;
 }
 
 static bool has_same_servers(const struct supervised *service, const struct static_service *in_force)
@@ -271,7 +276,7 @@ int supervised_derive(struct supervisor *s, uint32_t index)
 
 	if (list_entries(service, in_force))
 		return -ENOMEM;
-	service->problem = (struct error){0};
+	json_decref(steal_ptr(&service->problems));
 	if (in_cluster)
 		leave_out_unfit(s, index, &warnings);
 	if (in_force->named_count)
@@ -287,14 +292,12 @@ int supervised_derive(struct supervisor *s, uint32_t index)
 	free(service->warnings);
 	service->warnings = warnings.digests;
 	service->warning_count = warnings.count;
-	service->retries = service->cannot_check || (in_force->named_count && service->problem.code);
+	service->retries = service->cannot_check || (in_force->named_count && service->problems);
 	service->is_due = false;
 	return 0;
 }
 
-const char *supervisor_problem(const struct supervisor *s, uint32_t index)
+json_t *supervisor_problems(const struct supervisor *s, uint32_t index)
 {
-	const struct error *problem = &s->services[index].problem;
-
-	return problem->code ? problem->message : NULL;
+	return s->services[index].problems;
 }

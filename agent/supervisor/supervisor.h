@@ -79,8 +79,8 @@ const struct mesh *supervisor_mesh(const struct supervisor *supervisor);
 uint64_t supervisor_generation(const struct supervisor *supervisor);
 /* Brings the verdicts into one of its services. True: a weight or a state differs from what the last call left. */
 bool supervisor_update(struct supervisor *supervisor, uint32_t index);
-/* The first reason for which that service lacks servers, or NULL. */
-const char *supervisor_problem(const struct supervisor *supervisor, uint32_t index);
+/* An array with the first 32 reasons for which that service lacks servers, or NULL. The supervisor owns it. */
+json_t *supervisor_problems(const struct supervisor *supervisor, uint32_t index);
 
 /* As overrides_command. reply->message gets the outcome, good or bad. */
 int supervisor_command(struct supervisor *supervisor, const char *const *words, size_t count, struct error *reply);

@@ -74,6 +74,7 @@ struct static_backend {
 	uint8_t forward; /* enum lb_forward, never LB_FORWARD_LOCAL */
 	bool backup;
 	uint16_t rank;            /* of a backup, as in struct director_server */
+	uint16_t record_weight;   /* of its SRV record, which multiplies that of the name; 0: none */
 	bool failed;              /* by its health check */
 	bool is_pending;          /* with failed: only for lack of a first result, so it keeps its connections */
 	uint32_t max_connections; /* 0: the service's */

@@ -2,6 +2,7 @@
 #include "dataplane/library/rules.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "dataplane/library/position.h"
 #include "dataplane/library/values.h"
@@ -101,9 +102,20 @@ static bool is_same_host(const struct static_backend *a, const struct static_bac
 	       (ip_address_is_set(a->address) || !a->name || !b->name || !strcmp(a->name, b->name));
 }
 
+struct static_backend *mesh_earlier_twin(const struct static_service *s, uint32_t index)
+{
+	const struct static_backend *b = &s->backends[index];
+
+	for (uint32_t i = 0; i < index; i++)
+		if (is_same_host(&s->backends[i], b) && mesh_servers_share_ports(s, &s->backends[i], b))
+			return &s->backends[i];
+	return NULL;
+}
+
 static int check_server(const struct static_service *s, uint32_t index, struct error *error)
 {
 	const struct static_backend *b = &s->backends[index];
+	const struct static_backend *twin = mesh_earlier_twin(s, index);
 	/* dr and the tunnels deliver the client's packet as it is. */
 	const bool keeps_port = b->forward >= LB_FORWARD_DR && !ip_address_is_loopback(b->address);
 
@@ -121,10 +133,9 @@ static int check_server(const struct static_service *s, uint32_t index, struct e
 			    "%u, or use fullnat or nat",
 			    index, director_forward_name(b->forward), dp_port_last(p), mesh_server_port(b, p),
 			    b->port ? "\"port\"" : "the port's \"target\"", dp_port_last(p));
-	for (uint32_t i = 0; i < index; i++)
-		if (is_same_host(&s->backends[i], b) && mesh_servers_share_ports(s, &s->backends[i], b))
-			return REFUSE(".backends[%u]: has the address and port of backends[%u]; remove one, or raise its weight",
-				      index, i);
+	if (twin)
+		return REFUSE(".backends[%u]: has the address and port of backends[%td]; remove one, or raise its weight", index,
+			      twin - s->backends);
 	return 0;
 }
 
@@ -240,9 +251,6 @@ const char *mesh_resolved_fault(const struct mesh *mesh, const struct static_ser
 		return "no server can have that address";
 	if (index >= LB_POOL_SERVERS_MAX)
 		return "the service has as many servers as it can";
-	for (uint32_t i = 0; i < index; i++)
-		if (is_same_host(&s->backends[i], b) && mesh_servers_share_ports(s, &s->backends[i], b))
-			return "";
 	if (s->source_count && b->forward == LB_FORWARD_FULLNAT && mesh_family_of(*s->sources) != mesh_family_of(b->address))
 		return "the service's first source is of the other family";
 	if (mesh_sources_have(mesh->floating, mesh->floating_count, b->address))
@@ -250,6 +258,13 @@ const char *mesh_resolved_fault(const struct mesh *mesh, const struct static_ser
 	return check_server(s, index, NULL) ? "its port or address does not suit the way of forwarding"
 					    : mesh_server_refusal(b, is_local ? LB_FORWARD_LOCAL : b->forward,
 								  balancing_families(&s->balancing, mesh->families));
+}
+
+uint16_t mesh_resolved_weight(const struct static_backend *server, uint16_t weight_of_name)
+{
+	const uint32_t weight = (uint32_t)weight_of_name * MAX(server->record_weight, 1U);
+
+	return (uint16_t)MIN(weight, LB_WEIGHT_MAX);
 }
 
 const char *mesh_servers_tally(struct mesh_servers_tally *tally, const struct static_service *s)

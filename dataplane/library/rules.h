@@ -12,8 +12,12 @@ int mesh_check_entries(const struct mesh *mesh, struct error *error);
 /* Why the server cannot take clients of these families (BALANCING_IPV*) by this enum lb_forward. NULL: it can. */
 const char *mesh_server_refusal(const struct static_backend *server, uint8_t forward, uint8_t published);
 
-/* Why the rules would refuse this server, which a name has just brought. NULL: they would not. "": the service has it already. */
+/* The server before this one that has its address and port, or NULL. */
+struct static_backend *mesh_earlier_twin(const struct static_service *s, uint32_t index);
+/* Why the rules would refuse this server, which a name has just brought, and which has no twin. NULL: they would not. */
 const char *mesh_resolved_fault(const struct mesh *mesh, const struct static_service *s, uint32_t index);
+/* The weight of such a server if its name has this one. */
+uint16_t mesh_resolved_weight(const struct static_backend *server, uint16_t weight_of_name);
 
 /* Counts one more service, from zeros. Returns NULL, or the limit that it exceeds and the cure. */
 struct mesh_servers_tally {

@@ -18,9 +18,9 @@ import time
 import unittest
 
 from premises import QUICK_CHECK, WAIT_S, Premises, body_of
-from support import make_socket, wait_for
+from support import Http, make_socket, wait_for
 from lab.members import Member
-from lab.name_server import NameServer
+from lab.name_server import ALL, NameServer, Srv
 from lab.servers import HTTP, VIP, service
 from lab.tools import BUILD, program
 from pairs.modes import embedder_command, on_each
@@ -70,6 +70,7 @@ class Modes(Premises):
         self.zone = {NAME: [self.two.ip]}
         sockets = (make_socket(self.router, kind, 53, self.router.ip) for kind in (socket.SOCK_DGRAM, socket.SOCK_STREAM))
         server = NameServer(*sockets, self.zone)
+        self.faults = server.faults
         self.addCleanup(server.close)
         self.repeat(lambda: server.work(time.monotonic()), 0.01)
         self.since = {host: len(host.daemon.log()) for host in self.lab.hosts}
@@ -159,6 +160,53 @@ class SameFilesTest(Modes, unittest.TestCase):
             self.load(web(*others, last, scheduler="fo"))
             self.assertEqual([self.answerer(host) for host in self.lab.hosts], [last.name] * 3)
 
+    def test_server_of_two_entries_serves_in_the_better_tier(self):
+        self.zone["all.test"] = [self.one.ip, self.two.ip]
+        for backups in (self.one.ip, self.two.ip), ("all.test",):
+            self.load(web(*({"address": address, "backup": True} for address in backups), {"address": NAME}, scheduler="rr"))
+            self.assertEqual({self.answerer(host) for host in self.lab.hosts for _ in range(4)}, {"two"}, backups)
+
+    def test_commands_for_a_name(self):
+        name = "_http._tcp.pool.test"
+        self.zone.update({name: [Srv("one.test", HTTP, weight=3), Srv(NAME, HTTP, weight=5)], "one.test": [self.one.ip]})
+        self.load(web({"address": name}, scheduler="wrr"))
+        for host in self.static, self.manager:
+            for words in ("weight", name, "2"), ("drain", self.one.ip), ("enable", name):
+                host.fairlead(*words)
+            self.assertEqual([(row["weight"], row["state"]) for row in self.rows(host).values()], [(6, "active"), (10, "active")])
+
+    def test_drain_waits_for_a_server_that_has_left(self):
+        for entry in {"address": NAME}, self.two:
+            self.load(web(entry))
+            clients = {host: self.enterContext(Http(self.client, host.ip, WEB)) for host in (self.static, self.manager)}
+            self.load(web(self.one))
+            for host, client in clients.items():
+                drain = [program(BUILD, "fairlead"), "drain", "web", self.two.ip, "--wait", "--timeout"]
+                self.assertIn("still has 1 open", host.run([*drain, "100ms"], check=False, stderr=subprocess.STDOUT).stdout)
+                with host.popen([*drain, f"{WAIT_S}s"], stdout=subprocess.PIPE, text=True) as waiting:
+                    self.assertIn("has left", waiting.stdout.readline())
+                    client.socket.close()
+                self.assertEqual(waiting.returncode, 0)
+
+    def test_apply_names_each_name_that_does_not_resolve(self):
+        said = self.load(web(self.one, {"address": "a.test."}, {"address": "b.test."}))[1]
+        self.assertEqual(re.findall(r"(\S+) does not resolve", said), ["a.test.", "b.test."])
+
+    def test_series_of_unanswered_names_does_not_hold_up_a_verdict(self):
+        self.load(web(self.one, self.two.backend(backup=True), check=CHECK))
+        self.wait_all(self.answerer, "one")
+        self.faults[ALL] = "silent"
+        with contextlib.ExitStack() as commands:
+            for number in range(40):
+                words = [program(BUILD, "fairlead"), "server", "add", "web", f"n{number}.test"]
+                commands.enter_context(self.manager.popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL))
+                time.sleep(0.5)
+                if number == 0:
+                    self.close_port(self.one)
+                if self.answerer(self.manager) == "two":
+                    return
+        self.fail("the backup did not serve while names kept coming")
+
     def test_log_lines(self):
         self.zone[NAME] = [self.two.ip, "224.0.0.1"]
         self.load(web(self.one, {"address": NAME}, {"address": "absent.test."}, check=CHECK, scheduler="rr", ring_size=7))
@@ -214,6 +262,8 @@ class SameFilesTest(Modes, unittest.TestCase):
         for entry in entries:
             addresses = sorted(set(self.zone[NAME]) - listed) if entry["address"] == NAME else [entry["address"]]
             servers += [{**entry, "address": address} for address in addresses]
+        if any(entry["address"] == NAME and not entry["backup"] for entry in entries):
+            servers = [{**server, "backup": False} if server["address"] in self.zone[NAME] else server for server in servers]
         usable = [server for server in servers if server["state"] == "active" and server["address"] not in closed]
         serving = [server for server in usable if not server["backup"]] or usable
         chosen = max(reversed(serving), key=lambda server: server["weight"], default={"address": None})["address"]
@@ -280,6 +330,10 @@ class LimitsTest(Modes, unittest.TestCase):
         self.assertNotIn(warning, "".join(self.load(web(self.one), limits={"flows": 4096})))
         self.assertEqual([(self.entries(host, "fl_conns"), self.answerer(host)) for host in self.lab.hosts], [(8192, "one")] * 3)
         self.assertEqual(len({self.entries(host, "fl_flows") for host in self.lab.hosts}), 1)
+
+        self.since = {host: len(host.daemon.log()) for host in self.lab.hosts}
+        self.assertIn(warning, self.load(web(self.one))[1])
+        self.assertEqual([len(self.logged(host, warning)) for host in self.lab.hosts], [1] * 3)
 
     def fill(self, host, held):
         """Opens connections until one finds no room."""

@@ -22,7 +22,8 @@ GOODBYE_S = 30  # for what it made, after SIGTERM
 BYTES_PER_S = 400  # of a file's text, for a guess at its time
 SMALL_BUT_SLOW_S = {"upgrade_test": 180, "autoscale_test": 90, "apply_history_test": 45, "access_swarm_test": 60, "empty_slots_test": 35,
                     "slow_start_test": 35, "server_names_test": 35, "artifacts_test": 30, "site_faults_test": 60,
-                    "connections_test": 60, "exchange_test": 60, "restart_rings_test": 40, "raft_test": 40}
+                    "connections_test": 60, "exchange_test": 60, "restart_rings_test": 40, "raft_test": 40, "pairs_test": 40,
+                    "modes_test": 35}
 
 
 def jobs(group, paths, choice, env=None):

@@ -127,6 +127,16 @@ static const char *state_of_change(const Fl__Node *node, const json_t *answer)
 	return answers_are_due_from(node) ? "pending" : "down";
 }
 
+/* A node of 9bc188d2 gives only the first. */
+static void note_problems(json_t *notes, const json_t *said, const Fl__Node *node)
+{
+	const json_t *problems = json_object_get(said, "problems");
+
+	note(notes, json_text(said, "problem"), node);
+	for (size_t i = 1; i < json_array_size(problems); i++)
+		note(notes, json_string_value(json_array_get(problems, i)), node);
+}
+
 json_t *answers_nodes(const struct store_view *view, json_t *answers, struct change *change)
 {
 	AUTO_JSON json_t *notes = json_object();
@@ -144,7 +154,7 @@ json_t *answers_nodes(const struct store_view *view, json_t *answers, struct cha
 		if (change->file_name)
 			note(notes, json_text(answer, "warning"), node);
 		json_object_foreach (change->touched, service, position)
-			note(notes, json_text(said_of(answers, node, service), "problem"), node);
+			note_problems(notes, said_of(answers, node, service), node);
 	}
 	warn(notes, change);
 	return nodes;

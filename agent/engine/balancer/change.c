@@ -260,6 +260,28 @@ static int note_decided(struct change *c, const struct mesh *mesh, bool sets_sta
 	return 0;
 }
 
+/* A server that has left its name or the file needs no drain, but the caller may want to wait for its connections. */
+static int drain_departed(struct change *c, const struct mesh *mesh)
+{
+	struct host_port at;
+	const json_t *row;
+	size_t i;
+
+	if (!c->servers)
+		return -EAGAIN;
+	if (!host_port_parse(c->server, &at))
+		return c->error.code;
+	json_array_foreach (c->servers, i, row) {
+		if (strcmp(json_text(row, "state") ?: "", "removed") != 0)
+			continue;
+		if (!mesh_find_service(mesh, json_text(row, "service")) || !overrides_means(&at, json_text(row, "server")))
+			continue;
+		error_set(&c->error, 0, OVERRIDES_HAS_LEFT, c->server);
+		return json_array_append_new(c->lines, json_string(c->error.message)) ? -ENOMEM : 0;
+	}
+	return c->error.code;
+}
+
 static bool is_override(json_t *body)
 {
 	const char *state = json_text(body, "state") ?: "";
@@ -291,6 +313,8 @@ int change_override(struct change *c)
 		err = add_resolved(c, &mesh->services[i]);
 	if (!err && state)
 		err = run_command(c, mesh, &overrides, strcmp(state, "drain") ? "enable" : "drain", NULL);
+	if (err == -ENOENT && state && !strcmp(state, "drain") && !weight)
+		return drain_departed(c, mesh);
 	if (!err && weight)
 		err = run_command(c, mesh, &overrides, "weight", weight);
 	if (!err)

@@ -33,7 +33,7 @@ struct change {
 /* Each returns 0 or error.code. */
 typedef int change_planner(struct change *change);
 change_planner change_apply, change_put_server, change_remove_server;
-/* -EAGAIN: it needs change.servers, because only the nodes know the addresses of names. */
+/* -EAGAIN: it needs change.servers, because only the nodes know the addresses of names, and the servers that have left. */
 change_planner change_override;
 
 int change_plan(struct change *change, change_planner *planner);

@@ -16,6 +16,7 @@
 #include "agent/resolver/resolver.h"
 #include "agent/static/mesh_file.h"
 #include "control/base/cleanup.h"
+#include "lbtables/array.h"
 
 static uint64_t now_ms, due_ms;
 static int timer_fd;
@@ -74,6 +75,7 @@ static void print_services(const struct resolver *resolver, struct mesh *mesh)
 
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		struct static_service *s = &mesh->services[i];
+		const uint32_t listed = s->backend_count;
 
 		resolver_expand(resolver, &fit, s);
 		printf("service %s", s->name);
@@ -83,7 +85,32 @@ static void print_services(const struct resolver *resolver, struct mesh *mesh)
 			printf(" %s,%u,%d", ip_endpoint_text(b->address, b->port).text, b->weight, b->backup + b->rank);
 		}
 		putchar('\n');
+		s->backend_count = listed;
 	}
+}
+
+/* As the supervisor does. */
+static void set_names_aside(struct static_service *s)
+{
+	uint32_t listed = 0;
+
+	for (uint32_t i = 0; i < s->backend_count; i++) {
+		if (!mesh_is_name(&s->backends[i]))
+			s->backends[listed++] = s->backends[i];
+		else if (!ARRAY_ADD(s->named, s->named_count, s->backends[i]))
+			abort();
+	}
+	s->backend_count = listed;
+}
+
+static void free_mesh(struct mesh *mesh)
+{
+	for (uint32_t i = 0; mesh && i < mesh->service_count; i++) {
+		for (uint32_t j = 0; j < mesh->services[i].named_count; j++)
+			free(mesh->services[i].named[j].name);
+		free(mesh->services[i].named);
+	}
+	mesh_free(mesh);
 }
 
 static struct mesh *set_mesh(struct resolver *resolver, const char *text)
@@ -92,6 +119,8 @@ static struct mesh *set_mesh(struct resolver *resolver, const char *text)
 	struct mesh *mesh = NULL;
 	int err = mesh_parse(text, strlen(text), "input", NULL, "lo", &mesh, &error);
 
+	for (uint32_t i = 0; !err && i < mesh->service_count; i++)
+		set_names_aside(&mesh->services[i]);
 	if (!err)
 		err = resolver_set(resolver, mesh, true);
 	if (err) {
@@ -115,7 +144,7 @@ int main(int argc, char **argv)
 		bool has_news = *line == '{', has_worked = false;
 
 		if (has_news) {
-			mesh_free(mesh);
+			free_mesh(mesh);
 			mesh = set_mesh(resolver, line);
 		} else {
 			now_ms = strtoull(line, NULL, 10);
@@ -128,6 +157,6 @@ int main(int argc, char **argv)
 		fflush(stdout);
 	}
 	resolver_close(resolver);
-	mesh_free(mesh);
+	free_mesh(mesh);
 	return 0;
 }

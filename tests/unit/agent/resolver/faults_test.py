@@ -194,8 +194,8 @@ class RecordsTest(Case):
                           "_spare.test": [Srv("a.test", 4, 0), Srv("a.test", 5, 3)], "a.test": [ONE]})
         self.world.serve(web={"backends": [{"address": "_spare.test", "backup": True}, {"address": TWO, "backup": True},
                                            {"address": WEB, "weight": 2}]})
-        self.assertEqual(self.world.pools["web"], {f"{ONE}:3": (2, 0), f"{ONE}:2": (10, 1), f"{ONE}:1": (2, 2),
-                                                   TWO: (1, 3), f"{ONE}:4": (1, 3), f"{ONE}:5": (1, 4)})
+        self.assertEqual(self.world.pools["web"], {f"{ONE}:3": (2, 0), f"{ONE}:2": (10, 1), f"{ONE}:1": (2, 3),
+                                                   TWO: (1, 4), f"{ONE}:4": (1, 4), f"{ONE}:5": (1, 5)})
         del self.zone[WEB]
         self.world.run()
         self.assertEqual(self.world.pools["web"], {TWO: (1, 1), f"{ONE}:4": (1, 1), f"{ONE}:5": (1, 2)})
