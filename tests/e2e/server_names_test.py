@@ -13,6 +13,7 @@ from failover import METRICS, Balancers
 from premises import QUICK_CHECK, Premises, body_of
 from support import make_socket, wait_for
 from lab import manual
+from lab.dnsmasq import start_dnsmasq
 from lab.connections import Connections
 from lab.machine import twin
 from lab.name_server import NameServer, Srv
@@ -36,9 +37,8 @@ class Names(Premises):
 
     def answer(self, *addresses, options=()):
         self.stop_answering()
-        self.dnsmasq = self.router.popen(["dnsmasq", "-d", "-C", "/dev/null", "--no-resolv", "--no-hosts", "--local=/test/", "--domain-needed", *options,
-                                          *(f"--host-record=pool.test,{address}" for address in addresses)], stderr=subprocess.DEVNULL)
-        wait_for(lambda: self.router.output("ss -Hlun sport = :53"), LEAVES_S, "dnsmasq listens")
+        records = [f"--host-record=pool.test,{address}" for address in addresses]
+        self.dnsmasq = start_dnsmasq(self.router, "--domain-needed", *options, *records)
 
     def serve(self, services):
         mesh = {"vips": [VIP, VIP6], "services": services}

@@ -8,9 +8,8 @@ The machines of a site, and its addresses. Each IPv4 address has its twin in IPv
 The router sends VIPS to GATEWAY, as the servers do their replies to CLIENTS. That address floats, so both follow a failover.
 """
 import ipaddress
-import subprocess
 
-from lab import wait_for
+from lab.dnsmasq import start_dnsmasq
 from lab.announced import filter_macs
 from lab.machine import twin
 from lab.servers import NO_ARP, Farm
@@ -93,7 +92,6 @@ class Network:
         router = self.lab.router
         records = [f"--host-record={server_name(label, family)},{in_family(family, server.ip)}"
                    for label, server in self.servers.items() for family in CLIENTS]
-        router.popen(["dnsmasq", "-d", "-C", "/dev/null", "--no-resolv", "--no-hosts", "--local=/test/", *records], stderr=subprocess.DEVNULL)
-        wait_for(lambda: router.output("ss -Hlun sport = :53"), 30, "dnsmasq listens")
+        start_dnsmasq(router, *records)
         for host in self.lab.hosts:
             host.run(f"echo nameserver {router.ip} > /etc/resolv.conf")

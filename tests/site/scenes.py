@@ -8,7 +8,7 @@ from collections.abc import Callable
 from lab import wait_for
 from lab.tools import BUILD
 
-from . import changes, faults, members
+from . import changes, faults, members, names
 from .budgets import BLACKOUT, COMMAND, DEATH, LOSSY, ORDERLY, STANDBY
 from .events import WATCH_S, event, strike, suffer
 from .plan import LAYOUTS
@@ -378,6 +378,20 @@ def blackout(site):
     with event(site, "the other nodes boot", STANDBY):
         for node in site.standbys:
             faults.boot(site, node)
+
+
+@scene(reset=True)
+def name_server_silent(site):
+    """A name replaces the servers' addresses, and DNS fails. Then nodes restart, boot and take over without it."""
+    with names.name_server(site) as server:
+        with event(site, "a name replaces the addresses", STANDBY):
+            names.replace_addresses(site)
+        with names.silence(site, server):
+            with event(site, "DNS is silent", STANDBY):
+                time.sleep(LONG_S)
+            suffer(site, "the holder restarts", ORDERLY, faults.restarted(site, site.holder), 0)
+            for _ in site.nodes:
+                suffer(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
 
 
 @scene(reset=True)
