@@ -49,6 +49,7 @@ struct mesh_apply {
 	uint64_t in_force; /* as it was told, and whether it had failed */
 	bool failed;
 	bool publishes_ipv6; /* by the last plan */
+	bool is_blank;       /* there was a plan, and the last had no service */
 	bool leaves;         /* the data plane is to be taken off once the thread is done and addresses are handed over */
 
 	struct error error;     /* that was said last; code 0: all is well */

@@ -4,6 +4,7 @@
 
 #include "agent/mesh/apply_internal.h"
 #include "agent/mesh/ipv6.h"
+#include "control/base/watchdog.h"
 
 /* NULL: no task of this node is on an overlay network. */
 static const struct dp_overlay *overlay_of(const struct mesh_apply *mesh)
@@ -50,9 +51,30 @@ static void plan_servers(struct mesh_apply *mesh)
 	mesh->names.stale |= mesh->options.dataplane.servers;
 }
 
+/* A node without containers makes its tables when it joins, which is before the cluster's first file. */
+static void drop_blank_tables(struct mesh_apply *mesh)
+{
+	const struct dp_options *options = &mesh->options.dataplane;
+	const struct dataplane_ops *ops = mesh->options.ops;
+	struct error error;
+
+	if (!mesh->is_blank || !options->grows)
+		return;
+	if (ops->carries_the_node && ops->carries_the_node(options))
+		return;
+	watchdog_expect(WATCHDOG_LOOP, WATCHDOG_LONG_WORK);
+	mesh_thread_let_go(&mesh->thread);
+	if (ops->detach(options->pin_dir, options->run_dir, &error))
+		mesh_apply_say(mesh, "routing mesh: %s", error.message);
+}
+
 /* They count for the tables that the driver makes from now on. */
 static void take_limits(struct mesh_apply *mesh)
 {
+	const struct dp_options *old = &mesh->options.dataplane;
+
+	if (old->flows != mesh->state.max_flows || old->slots != mesh->state.max_slots || old->backends != mesh->state.max_backends)
+		drop_blank_tables(mesh);
 	mesh->options.dataplane.flows = mesh->state.max_flows;
 	mesh->options.dataplane.slots = mesh->state.max_slots;
 	mesh->options.dataplane.backends = mesh->state.max_backends;
@@ -92,6 +114,7 @@ int mesh_apply_begin_plan(struct mesh_apply *mesh)
 		plan_free(mesh);
 		return rc;
 	}
+	mesh->is_blank = !mesh->state.services.count;
 	mesh_state_lend(&mesh->state);
 	mesh->planned_changes = mesh->changes;
 	mesh->planned_version = mesh->state.version;

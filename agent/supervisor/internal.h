@@ -13,10 +13,11 @@ struct supervised {
 	bool is_due;                      /* for supervised_derive */
 	struct static_backend *previous;  /* the last result of that, while is_due. Its pointers may dangle */
 	uint32_t previous_count;
-	bool cannot_check;  /* so its servers count as failed */
-	bool retries;       /* a program or a route may yet come */
-	json_t *problems;   /* as supervisor_problems has them */
-	uint64_t *warnings; /* digests of those that are logged and still hold */
+	uint32_t server_count; /* of its last derivation */
+	bool cannot_check;     /* so its servers count as failed */
+	bool retries;          /* a program or a route may yet come */
+	json_t *problems;      /* as supervisor_problems has them */
+	uint64_t *warnings;    /* digests of those that are logged and still hold */
 	size_t warning_count;
 	uint64_t updated; /* a digest of its weights and states at the last supervisor_update */
 };
@@ -53,6 +54,10 @@ static inline void supervisor_log(const struct supervisor *s, const char *line)
 int supervised_take(struct supervisor *s, uint32_t index, const struct static_service *configured);
 int supervised_derive(struct supervisor *s, uint32_t index);
 void supervised_free(struct supervised *service, struct static_service *in_force);
+
+/* room.c. How many of the service's backends fit beside the other services. The check of a configuration has counted one for each
+ * entry. */
+uint32_t supervised_room(const struct supervisor *s, uint32_t index);
 
 /* follow.c */
 /* Derives the services that are due, and gives their servers to the checks. -EAGAIN: it needs another call. */

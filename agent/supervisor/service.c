@@ -231,6 +231,23 @@ static int compare_positions(const void *a, const void *b)
 	return x->port - y->port;
 }
 
+/* The resolver has put the backups and the worst priorities last. */
+static void leave_out_excess(const struct supervisor *s, uint32_t index, struct warnings *warnings)
+{
+	struct static_service *in_force = &s->mesh->services[index];
+	const uint32_t room = supervised_room(s, index);
+	struct error warning;
+
+	if (room == in_force->backend_count)
+		return;
+	error_set(&warning, -ENOSPC,
+		  "service %s: %u servers of its names are left out, because the tables are full; "
+		  "raise limits.slots, and keep to %d servers in all",
+		  in_force->name, in_force->backend_count - room, LB_SERVERS_MAX - 1);
+	note_problem(warnings, &warning);
+	in_force->backend_count = room;
+}
+
 /* They take their entry's place in the order. One that is in force already stays while its route is missing (fit.h). */
 static void add_servers_of_names(const struct supervisor *s, uint32_t index, struct warnings *warnings)
 {
@@ -243,6 +260,7 @@ static void add_servers_of_names(const struct supervisor *s, uint32_t index, str
 	before.backends = s->services[index].previous;
 	before.backend_count = s->services[index].previous_count;
 	resolver_expand(s->resolver, &fit, in_force);
+	leave_out_excess(s, index, warnings);
 	qsort(in_force->backends, in_force->backend_count, sizeof(*in_force->backends), compare_positions);
 }
 
@@ -293,6 +311,7 @@ int supervised_derive(struct supervisor *s, uint32_t index)
 	service->warnings = warnings.digests;
 	service->warning_count = warnings.count;
 	service->retries = service->cannot_check || (in_force->named_count && service->problems);
+	service->server_count = in_force->backend_count;
 	service->is_due = false;
 	return 0;
 }

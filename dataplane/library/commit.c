@@ -182,7 +182,7 @@ static bool has_names(const struct mesh *in_force)
 	return false;
 }
 
-/* The check has not seen the servers of names. */
+/* The check has counted each name as one server. */
 static int rehearse_names(struct fairlead *lb, const struct mesh *configured, struct error *error)
 {
 	const struct mesh *mesh = library_in_force(lb, configured);

@@ -235,6 +235,25 @@ static void add_fixed(const struct mesh *mesh, const struct host *host, struct d
 	}
 }
 
+uint32_t static_service_cells(const struct static_service *s, uint32_t server_count)
+{
+	const struct director_service pool = {.server_count = server_count, .ring_size = s->ring_size, .balancing = s->balancing};
+
+	return director_cells(&pool);
+}
+
+/* Only a rehearsal meets a name, and counts it as one server. No real one has such an address (RFC 1112, RFC 6666). */
+static void stand_in_for_name(bool is_ipv6, uint32_t index, struct director_server *server)
+{
+	const uint32_t reserved_be = htonl(0xf0000001 + index);
+
+	server->state = LB_SERVER_DOWN;
+	if (is_ipv6)
+		server->address6 = (struct in6_addr){.s6_addr32 = {htonl(0x01000000), 0, 0, reserved_be}};
+	else
+		server->addr_be = reserved_be;
+}
+
 static void add_servers(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_service *to,
 			struct dp_plan *plan)
 {
@@ -253,8 +272,10 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	if (servers)
 		mark_directors(mesh, from, servers);
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
-		if (!mesh_is_name(&from->backends[i]))
-			servers[to->server_count++] = servers[i];
+		if (mesh_is_name(&from->backends[i]))
+			stand_in_for_name(mesh_names_are_ipv6(mesh, from), i, &servers[i]);
+	if (servers)
+		to->server_count = from->backend_count;
 	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {
 		if (!takes_source(mesh, host, from, *a, &plan->dp))
 			continue;

@@ -27,4 +27,6 @@ bool static_is_own(const struct host *host, struct ip_address address);
 struct ip_address static_server_address(const struct host *host, const struct static_backend *server);
 /* enum lb_forward: a server at one of the node's addresses is local, whatever the file says. */
 uint8_t static_server_forward(const struct host *host, const struct static_backend *server);
+/* What the service takes of limits.slots with so many servers. */
+uint32_t static_service_cells(const struct static_service *service, uint32_t server_count);
 #endif

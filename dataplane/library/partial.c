@@ -29,8 +29,7 @@ static uint32_t kinds_of(const struct host *host, const struct static_service *s
 /* Their sum decides on the size of all rings. */
 static uint32_t cells_of(const struct static_service *s)
 {
-	return director_cells(
-	    &(struct director_service){.server_count = s->backend_count, .ring_size = s->ring_size, .balancing = s->balancing});
+	return static_service_cells(s, s->backend_count);
 }
 
 /* Ejections and ramps are worked out for the whole plan. */

@@ -41,6 +41,7 @@ def plain(message):
 
 class Modes(Premises):
     hosts, servers, mode = 3, ("one", "two", "far"), "tc"
+    manager_arguments = ()
     maxDiff = None
 
     @classmethod
@@ -49,7 +50,7 @@ class Modes(Premises):
         cls.static, cls.manager, cls.embedding = cls.lab.hosts
         for host in cls.lab.hosts:
             host.run(f"echo nameserver {cls.router.ip} > /etc/resolv.conf")
-        cls.manager.daemon = Member(cls.manager, [cls.manager], ())
+        cls.manager.daemon = Member(cls.manager, [cls.manager], cls.manager_arguments)
         on_each(cls.lab.hosts, cls.start)
 
     @classmethod
@@ -143,6 +144,7 @@ class SameFilesTest(Modes, unittest.TestCase):
             ("floating[0]: 198.51.100.1 is in no subnet", [web(one)], {"floating": ["198.51.100.1"]}),
             ("limits.flows: 5 is not a limit", [web(one)], {"limits": {"flows": 5}}),
             ("service s12 does not fit into the tables", huge, {}),
+            ("service s12 does not fit into the tables", [{**entry, "backends": [{"address": "absent.test"}]} for entry in huge], {}),
             ("service s12 does not fit into the tables", huge, {"limits": {"slots": 1 << 24}}),  # the tables exist
         ]
         self.load(web(self.two))
@@ -317,7 +319,7 @@ class LimitsTest(Modes, unittest.TestCase):
             self.wait_all(lambda host: [re.sub(r"\d+", "N", line) for line in self.logged(host, "refused")],
                           ['drop_server_flows: refused N new flows; raise limits.flows, or shorten "timeouts"'])
 
-        warning = "limits.flows: the table keeps its present size"
+        warning = "limits.flows: the change takes effect at the node's next boot"
         self.assertIn(warning, self.load(web(self.one), limits={"flows": 4096})[1])
         lines = [self.logged(host, warning) for host in self.lab.hosts]
         self.assertEqual(lines, [lines[0][:1]] * 3)
@@ -342,6 +344,28 @@ class LimitsTest(Modes, unittest.TestCase):
                 client = held.enter_context(make_socket(self.client))
                 client.settimeout(0.9)
                 client.connect((host.ip, WEB))
+
+
+class SmallTablesTest(Modes, unittest.TestCase):
+    """Without containers, the manager has its tables before the first file."""
+    servers = ("one", "two")
+    manager_arguments = ("--no-containers",)
+
+    @classmethod
+    def start(cls, host):
+        super().start(host, limits={"slots": 65537})
+
+    def test_answer_that_does_not_fit_harms_no_other_service(self):
+        wait_for(lambda: "routing mesh: " in self.manager.daemon.log(), WAIT_S, "the manager has its tables")
+        checked = web(self.one, self.two.backend(backup=True), check=CHECK)
+        said = self.load(service("pool", WEB + 1, HTTP, [{"address": NAME}]), checked, limits={"slots": 65537})
+        self.assertNotIn("next boot", "".join(said))
+        self.wait_all(self.answerer, "one")
+        self.zone[NAME] = [f"198.51.100.{number}" for number in range(1, 151)]
+        self.wait_all(lambda host: len(self.logged(host, "22 servers of its names are left out")), 1)
+        self.close_port(self.one)
+        self.wait_all(self.answerer, "two")
+        self.wait_all(lambda host: sum(address.startswith("198.") for address in self.rows(host)), 128)
 
 
 if __name__ == "__main__":

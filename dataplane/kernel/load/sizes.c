@@ -246,7 +246,7 @@ int sizes_check_limits(const struct dp_options *o, const struct dp_mesh *mesh, s
 		if (!is_used || !has_other_size(o, rows[i].map, rows[i].limit))
 			continue;
 		return error_set(warning, -ESTALE,
-				 "limits.%s: the table keeps its present size until the node's next boot; "
+				 "limits.%s: the change takes effect at the node's next boot; "
 				 "or, on one node at a time, stop the daemon, run `fairlead detach`, and start it",
 				 rows[i].key);
 	}
