@@ -105,7 +105,9 @@ class Balancers(Premises):
         def found():
             states = [{row["state"] for row in announced(host).values()} for host in self.lab.hosts]
             return {"standby"} in states and {"holder"} in states and self.lab.hosts[::1 if states[0] == {"holder"} else -1]
-        return wait_for(found, WAIT_S, "one node holds all addresses")
+        with contextlib.suppress(TimeoutError):
+            return wait_for(found, WAIT_S, "one node holds all addresses")
+        self.fail("no node holds all addresses:\n" + "\n".join(f"{announced(host)}\n{host.daemon.log()[-2000:]}" for host in self.lab.hosts))
 
     def open(self, pairs=None):
         """Half of the connections are idle, and some of those download."""
@@ -167,6 +169,8 @@ class Pair(Balancers):
         addresses = in_both(SOURCES[1])  # the servers have FRONT themselves, for dr
         services = [service(f"echo-{number}", ECHO, ECHO, [{"address": server}], ("udp",), addresses=[address], sources=[address], announce="arp")
                     for number, address, server in zip((4, 6), addresses, in_both(self.one.ip))]
+        # Without a service that ties them, each family may have its own holder.
+        services.append(service("tie", HTTP, HTTP, [self.one], addresses=addresses[1:], sources=addresses[:1], announce="arp"))
         self.start_all(self.mesh(services=services, floating=[]))
         holder, standby = self.holder()
         for address in addresses:
