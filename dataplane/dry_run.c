@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
+#define LB_NO_FORCED_INLINE 1
 #include "dataplane/dry_run.h"
 
 #include <errno.h>

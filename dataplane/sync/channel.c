@@ -90,7 +90,7 @@ void channel_send(struct channel *c, struct frame frame, const struct copy *copi
 
 void channel_probe_path(struct channel *c, uint64_t now_ms)
 {
-	static const struct copy zeros[FRAME_COPIES_MAX];
+	static struct copy zeros[FRAME_COPIES_MAX]; /* not const, so that it takes no room in the file */
 	struct frame frame = {.type = FRAME_PADDING, .sent_ms = now_ms};
 	uint32_t segment;
 

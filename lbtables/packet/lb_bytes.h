@@ -11,7 +11,7 @@
 
 _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume little-endian");
 
-/* For tests, which call the decision in many places: a copy for each takes minutes to compile. */
+/* For tests and traces, which call the decision in many places: a copy for each is large, and takes minutes to compile. */
 #ifdef LB_NO_FORCED_INLINE
 #define lb_inline static inline
 #else
