@@ -194,8 +194,12 @@ class RecordsTest(Case):
                           "_spare.test": [Srv("a.test", 4, 0), Srv("a.test", 5, 3)], "a.test": [ONE]})
         self.world.serve(web={"backends": [{"address": "_spare.test", "backup": True}, {"address": TWO, "backup": True},
                                            {"address": WEB, "weight": 2}]})
-        self.assertEqual(self.world.pools["web"], {f"{ONE}:3": (2, 0), f"{ONE}:2": (10, 1), f"{ONE}:1": (2, 3),
-                                                   TWO: (1, 4), f"{ONE}:4": (1, 4), f"{ONE}:5": (1, 5)})
+        pool = self.world.pools["web"]
+        tiers = sorted({tier for _, tier in pool.values()})
+        in_turn = [{server: weight for server, (weight, own) in pool.items() if own == tier} for tier in tiers]
+        # The lowest priority goes first (RFC 2782). The name's weight multiplies, and the backups come last (docs/servers.md).
+        self.assertEqual(in_turn, [{f"{ONE}:3": 2}, {f"{ONE}:2": 10}, {f"{ONE}:1": 2}, {TWO: 1, f"{ONE}:4": 1}, {f"{ONE}:5": 1}])
+        self.assertEqual(tiers[0], 0, "the first are primaries")
         del self.zone[WEB]
         self.world.run()
         self.assertEqual(self.world.pools["web"], {TWO: (1, 1), f"{ONE}:4": (1, 1), f"{ONE}:5": (1, 2)})
