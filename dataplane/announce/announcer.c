@@ -235,6 +235,16 @@ void announcer_work(struct announcer *announcer, bool links_changed, struct anno
 	sync_board_set_fitness(node.board, fitness);
 }
 
+void announcer_follow_director(struct announcer *announcer, struct lb_director *director)
+{
+	if (!announcer)
+		return;
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
+		if (announcer->families[ipv6])
+			announcer->families[ipv6]->shares.director = director;
+	speaker_follow_director(announcer->speaker, director);
+}
+
 static bool has_subnet_on(const struct family *a, uint32_t ifindex)
 {
 	for (uint32_t i = 0; i < a->table->count; i++)

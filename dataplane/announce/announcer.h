@@ -28,6 +28,8 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 		    struct announcing_node node, struct error *error);
 /* At least once a second. links_changed: interfaces or their addresses may have changed. */
 void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node);
+/* The tables have grown. The former director must stay mapped until this call. */
+void announcer_follow_director(struct announcer *announcer, struct lb_director *director);
 /* Would the kernel route this interface's packets for an announced address by another link, and by the same one in any role? */
 bool announcer_routes_from(const struct announcer *announcer, uint32_t ifindex);
 /* The addresses stay announced. */

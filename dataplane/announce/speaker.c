@@ -294,3 +294,18 @@ void speaker_share(struct speaker *s, bool ipv6, struct speaker_shares shares)
 {
 	s->families[ipv6]->shares = shares;
 }
+
+void speaker_follow_director(struct speaker *s, struct lb_director *director)
+{
+	pthread_mutex_lock(&s->lock);
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++) {
+		struct speaker_family *f = s->families[ipv6];
+
+		if (!f || !f->shares.director)
+			continue;
+		LB_SET(director->defers, LB_ONCE(f->shares.director->defers));
+		LB_SET(director->took_over, LB_ONCE(f->shares.director->took_over));
+		f->shares.director = director;
+	}
+	pthread_mutex_unlock(&s->lock);
+}

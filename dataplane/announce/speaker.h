@@ -36,4 +36,6 @@ struct speaker_shares {
 };
 /* With the lock, once the election has its facts. It rests until the first call. */
 void speaker_share(struct speaker *speaker, bool ipv6, struct speaker_shares shares);
+/* Without the lock. The new director learns all that the thread has told the former one. */
+void speaker_follow_director(struct speaker *speaker, struct lb_director *director);
 #endif

@@ -72,15 +72,19 @@ bool dp_uplink_mode_parse(const char *text, enum dp_uplink_mode *out)
 	return false;
 }
 
-/* All but dp->sync, and dp->events, which the caller polls. */
+static void close_announcer(struct dataplane *dp)
+{
+	announcer_close(dp->announcer);
+	dp->announcer = NULL;
+}
+
+/* All but the maps, and what outlives xdp_reopen. */
 static void release(struct dataplane *dp)
 {
 	programs_cancel_self_test(dp);
-	announcer_close(dp->announcer);
 	outgoing_close(&dp->outgoing);
 	tables_close(dp->tables);
 	loader_close(dp);
-	xdp_maps_close(&dp->maps);
 	neighbours_close(dp->neighbours);
 	ipsec_close(&dp->ipsec);
 	encryption_close(&dp->encryption);
@@ -103,7 +107,9 @@ static void xdp_close(struct dataplane *dp)
 		return;
 	sync_close(dp->sync);
 	survival_close(dp);
+	close_announcer(dp);
 	release(dp);
+	xdp_maps_close(&dp->maps);
 	if (dp->events >= 0)
 		close(dp->events);
 	free(dp);
@@ -168,11 +174,9 @@ int xdp_attach_sockets(struct dataplane *dp, struct error *error)
 	return 0;
 }
 
-static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_hooks hooks, int events, struct sync *sync)
+static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_hooks hooks)
 {
-	memset(dp, 0, sizeof(*dp));
-	dp->sync = sync;
-	dp->events = events;
+	memset(dp, 0, offsetof(struct dataplane, events));
 	dp->uplink_mode = o->uplink_mode;
 	dp->hooks = hooks;
 	snprintf(dp->pin_dir, sizeof(dp->pin_dir), "%s", o->pin_dir ? o->pin_dir : DP_PIN_DIR);
@@ -204,8 +208,10 @@ static int start(struct dataplane *dp, const struct dp_options *o, struct error 
 		err = watch_events(dp, error);
 	if (!err && dp->maps.tables.ipv6.config)
 		err = ipv6_start(dp, 0, error);
-	if (!err)
+	if (!err) {
+		announcer_follow_director(dp->announcer, dp->maps.tables.director.director);
 		err = growth_switch(dp, error);
+	}
 	if (!err) {
 		sync_follow_tables(dp->sync);
 		err = programs_attach_uplink(dp, error);
@@ -231,18 +237,23 @@ int xdp_reopen(struct dataplane *dp, struct error *error)
 {
 	char uplink[sizeof(dp->uplink_name)], pin_dir[sizeof(dp->pin_dir)], cgroup[sizeof(dp->cgroup)];
 	struct dp_options o = dp->growth.options;
+	struct xdp_maps old_maps; /* the election writes to them until the switch */
 	int err;
 
 	o.uplink = strcpy(uplink, dp->uplink_name);
 	o.pin_dir = strcpy(pin_dir, dp->pin_dir);
 	o.cgroup = dp->has_cgroup ? strcpy(cgroup, dp->cgroup) : NULL;
 	release(dp);
-	init(dp, &o, dp->hooks, dp->events, dp->sync);
+	old_maps = dp->maps;
+	init(dp, &o, dp->hooks);
 	err = start(dp, &o, error);
 	if (err) {
+		close_announcer(dp);
 		release(dp);
-		init(dp, &o, dp->hooks, dp->events, dp->sync);
+		xdp_maps_close(&dp->maps);
+		init(dp, &o, dp->hooks);
 	}
+	xdp_maps_close(&old_maps);
 	return err;
 }
 
@@ -263,10 +274,11 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 	if (err)
 		return err;
 	attach_warnings_only();
-	dp = malloc(sizeof(*dp));
+	dp = calloc(1, sizeof(*dp));
 	if (!dp)
 		return error_set(error, -ENOMEM, "out of memory");
-	init(dp, o, hooks ? *hooks : (struct xdp_hooks){0}, -1, NULL);
+	dp->events = -1;
+	init(dp, o, hooks ? *hooks : (struct xdp_hooks){0});
 	err = start(dp, o, error);
 	if (!err && !dp->growth.options.grows)
 		err = growth_to_full_size(dp, error);
@@ -354,6 +366,8 @@ static bool follow_machine(struct dataplane *dp)
 	applies |= follow_connections(dp);
 	servers_follow_sync(dp, addresses);
 	applies |= servers_work(dp, heard);
+	if (!dp->has_applied) /* the apply after a growth has failed, so the node does not know what it can offer */
+		close_announcer(dp);
 	announcer_work(dp->announcer, addresses, xdp_announcing_node(dp));
 	inner_links_follow(dp, addresses);
 	if (addresses && !programs_are_detached(dp))

@@ -83,16 +83,12 @@ struct dataplane {
 	struct flow_room flow_room;
 	struct sweep sweep, sweep6;
 	struct servers servers;
-	struct sync_board board;
-	struct sync *sync; /* it outlives xdp_reopen */
 	struct routing routing;
 	struct sysctls sysctls;
 	struct recount recount;
 	struct liveness liveness;
-	struct announcer *announcer;
 	struct neighbours *neighbours;
 	struct ipsec ipsec;
-	int events; /* epoll: the netlink sockets of those two */
 	struct encryption encryption;
 	struct seen seen;
 	struct compiled compiled;
@@ -113,6 +109,12 @@ struct dataplane {
 	struct tunnel_port tunnel_port;
 	struct tunnel6 tunnel6;
 	uint32_t missing; /* interfaces that the last apply did not find */
+
+	/* From here on, all outlives xdp_reopen: the threads of the copies and of the election go on during a growth. */
+	int events; /* epoll: those threads, and the netlink sockets of neighbours and ipsec */
+	struct sync_board board;
+	struct sync *sync;
+	struct announcer *announcer;
 };
 
 static inline struct announcing_node xdp_announcing_node(struct dataplane *dp)

@@ -253,6 +253,11 @@ void inner_links_follow(struct dataplane *dp, bool links_changed)
 	(void)dp, (void)links_changed;
 }
 
+void announcer_follow_director(struct announcer *announcer, struct lb_director *director)
+{
+	(void)announcer, (void)director;
+}
+
 void announcer_close(struct announcer *announcer)
 {
 	(void)announcer;
