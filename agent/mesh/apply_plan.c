@@ -47,7 +47,6 @@ static void plan_servers(struct mesh_apply *mesh)
 	/* The managers have seen the servers fit into empty tables, but not beside those that they replace. */
 	mesh->plan.dp.makes_room = has_servers && (mesh->error.code == -ENOSPC || mesh->error.code == -EMFILE);
 	mesh->options.dataplane.servers |= has_servers;
-	mesh->options.dataplane.copies_flows = mesh->plan.dp.sync_port;
 	mesh->names.stale |= mesh->options.dataplane.servers;
 }
 

@@ -212,10 +212,8 @@ static int start(struct dataplane *dp, const struct dp_options *o, struct error 
 		announcer_follow_director(dp->announcer, dp->maps.tables.director.director);
 		err = growth_switch(dp, error);
 	}
-	if (!err) {
-		sync_follow_tables(dp->sync);
+	if (!err)
 		err = programs_attach_uplink(dp, error);
-	}
 	if (!err) {
 		xdp_maps_note_aliases(&dp->maps); /* no program of an older release makes any now */
 		/* A new load balancer forwards its clients' packets first. */

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "dataplane/clock.h"
@@ -11,7 +12,7 @@
 
 #define MAGIC "fairlead"
 
-enum { VERSION = 1, CODE_SIZE = sizeof(uint64_t), ROOM_KEPT = 1 << 20, PROBE_MS = 1000 };
+enum { VERSION = 1, CODE_SIZE = sizeof(uint64_t), ROOM_KEPT = 1 << 20, PROBE_MS = 1000, AHEAD_STEP = 256 << 10 };
 
 static void fail(struct channel *c, int error)
 {
@@ -66,6 +67,7 @@ void channel_close(struct channel **c)
 	close((*c)->fd);
 	free((*c)->in.bytes);
 	free((*c)->out.bytes);
+	free((*c)->backlog.bytes);
 	free(*c);
 	*c = NULL;
 }
@@ -127,6 +129,47 @@ void channel_flush(struct channel *c)
 	}
 }
 
+static void free_empty_backlog(struct channel *c)
+{
+	if (channel_backlog(c))
+		return;
+	free(c->backlog.bytes);
+	c->backlog = (struct channel_buffer){0};
+}
+
+/* The connection's end counts only once fill() meets it, behind the backlog. */
+bool channel_read_ahead(struct channel *c)
+{
+	bool is_open;
+	ssize_t got;
+	char *at;
+
+	if (channel_backlog(c) + AHEAD_STEP > CHANNEL_QUEUE_MAX)
+		return false;
+	at = reserve(c, &c->backlog, AHEAD_STEP);
+	if (!at)
+		return false;
+	got = recv(c->fd, at, AHEAD_STEP, 0);
+	is_open = got > 0 || (got < 0 && errno == EAGAIN);
+	if (got > 0)
+		c->backlog.end += (size_t)got;
+	free_empty_backlog(c);
+	return is_open;
+}
+
+/* As recv(). */
+static ssize_t read_bytes(struct channel *c, char *to, size_t size)
+{
+	const size_t taken = MIN(size, channel_backlog(c));
+
+	if (!taken)
+		return recv(c->fd, to, size, 0);
+	memcpy(to, c->backlog.bytes + c->backlog.begin, taken);
+	c->backlog.begin += taken;
+	free_empty_backlog(c);
+	return (ssize_t)taken;
+}
+
 /* Reads no further, so that poll() tells whether another frame waits. */
 static bool fill(struct channel *c, size_t size)
 {
@@ -140,7 +183,7 @@ static bool fill(struct channel *c, size_t size)
 	at = reserve(c, &c->in, size - c->in.end);
 	if (!at)
 		return false;
-	got = recv(c->fd, at, size - c->in.end, 0);
+	got = read_bytes(c, at, size - c->in.end);
 	if (got > 0)
 		c->in.end += (size_t)got;
 	else if (!got)

@@ -17,6 +17,7 @@ enum frame_type {
 	FRAME_REVISION, /* value: the configuration's index */
 	FRAME_PADDING,  /* its copies are zeros */
 	FRAME_MTU,      /* before each FRAME_ACK too; value: the uplink's */
+	FRAME_ENTRIES,  /* likewise; value: about how many entries of the flow table are in use */
 };
 
 enum { FITNESS_CUT_OFF = 1 << 16, FITNESS_INCOMPLETE = 1 << 17 };
@@ -47,6 +48,7 @@ struct channel {
 	uint64_t heard_ms;                /* of the last valid one, or the opening */
 	uint64_t probed_ms;
 	struct channel_buffer in, out;
+	struct channel_buffer backlog; /* read from the socket, and not yet looked at */
 };
 
 /* Takes the socket, which may still be connecting. NULL: no memory. */
@@ -59,6 +61,15 @@ void channel_probe_path(struct channel *channel, uint64_t now_ms);
 void channel_flush(struct channel *channel);
 /* Valid until the next call. NULL: none has come, or channel->error is set. */
 const struct frame *channel_receive(struct channel *channel);
+/* For a receiver that cannot take frames now: keeps what has come, which the sender's death would else take along.
+ * False: do not poll for more, because the backlog is full or the connection has ended. */
+bool channel_read_ahead(struct channel *channel);
+
+/* poll() does not tell of these bytes. */
+static inline size_t channel_backlog(const struct channel *channel)
+{
+	return channel->backlog.end - channel->backlog.begin;
+}
 
 static inline size_t channel_queued(const struct channel *channel)
 {

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "dataplane/clock.h"
+#include "dataplane/kernel/load/demand.h"
 #include "dataplane/machine/fork_close.h"
 
 enum {
@@ -317,12 +318,24 @@ static void drop_if_failed(struct sync_peers *all, struct sync_peer *p, int whic
 
 static bool is_held(const struct sync_peers *all, const struct channel *c)
 {
-	return all->holds_imports && c->ends.dials && c->received;
+	if (!c->ends.dials || !c->received)
+		return false;
+	if (all->holds_imports)
+		return true;
+	return all->table_can_grow && demand_conns_are_crowded(&all->copies.tables->director);
+}
+
+static bool has_waiting_copies(const struct sync_peers *all, const struct sync_peer *p)
+{
+	const struct channel *c = p->channels[SYNC_FROM];
+
+	return c && (is_held(all, c) || channel_backlog(c));
 }
 
 static void acknowledge(struct sync_peers *all, struct sync_peer *p)
 {
 	const struct sync_fitness own = sync_board_fitness(all->board);
+	const uint64_t entries = demand_conns_used(&all->copies.tables->director);
 	uint64_t fitness = (uint64_t)own.revision.digest << 32;
 
 	fitness |= own.unserved < UINT16_MAX ? own.unserved : UINT16_MAX;
@@ -334,6 +347,7 @@ static void acknowledge(struct sync_peers *all, struct sync_peer *p)
 	send_frame(all, p, (struct frame){.type = FRAME_FITNESS, .value = fitness}, NULL);
 	send_frame(all, p, (struct frame){.type = FRAME_REVISION, .value = own.revision.index}, NULL);
 	send_frame(all, p, (struct frame){.type = FRAME_MTU, .value = own.mtu}, NULL);
+	send_frame(all, p, (struct frame){.type = FRAME_ENTRIES, .value = entries}, NULL);
 	send_frame(all, p, (struct frame){.type = FRAME_ACK, .value = p->scan}, NULL);
 }
 
@@ -350,6 +364,9 @@ static void take_answer(struct sync_peers *all, struct sync_peer *p, const struc
 		break;
 	case FRAME_REVISION:
 		p->revision = frame->value;
+		break;
+	case FRAME_ENTRIES:
+		p->entries = frame->value;
 		break;
 	case FRAME_MTU:
 		p->mtu = (uint32_t)frame->value;
@@ -397,7 +414,7 @@ static void send_copies(struct sync_peers *all, struct sync_peer *p)
 		p->channels[SYNC_TO] = p->channels[SYNC_UNPROVEN];
 		p->channels[SYNC_UNPROVEN] = NULL;
 		p->to_id = frame->value;
-		p->fitness = p->revision = 0;
+		p->fitness = p->revision = p->entries = 0;
 		p->dial_ms = p->acked_scan = p->next_entry = 0;
 		if (p->from_id != p->to_id && p->channels[SYNC_FROM] && p->channels[SYNC_FROM]->received)
 			p->channels[SYNC_FROM]->error = -ESTALE; /* it has rebooted */
@@ -426,7 +443,7 @@ static void sum_up(struct sync_peers *all)
 		if (status->is_down && status->state < DP_SYNC_COPYING)
 			continue;
 		is_patient |= now_of(all) < all->opened_ms + patience_ms[status->state];
-		is_copying |= status->state == DP_SYNC_COPYING || (status->state == DP_SYNC_CURRENT && all->holds_imports);
+		is_copying |= status->state == DP_SYNC_COPYING || has_waiting_copies(all, p);
 		if (status->state != DP_SYNC_REFUSES && status->state != DP_SYNC_WRONG_KEY)
 			awaits = LB_AWAITS_BRIEFLY;
 	}
@@ -524,6 +541,7 @@ static int timeout_of(const struct sync_peers *all)
 
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms)
 {
+	bool has_backlog = false;
 	nfds_t count = 0;
 
 	all->copies.now_ns = dp_clock_ns(CLOCK_MONOTONIC);
@@ -551,7 +569,11 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 			}
 			drop_if_failed(all, p, which);
 			c = p->channels[which];
-			if (!c || is_held(all, c))
+			if (!c)
+				continue;
+			if (!is_held(all, c))
+				has_backlog |= channel_backlog(c) != 0;
+			else if (!channel_read_ahead(c))
 				continue;
 			writes = channel_queued(c) || (which == SYNC_TO && p->next_entry != UINT32_MAX);
 			fds[count++] = (struct pollfd){c->fd, writes ? POLLIN | POLLOUT : POLLIN, 0};
@@ -559,7 +581,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 	}
 	sum_up(all);
 	tell_election(all);
-	*timeout_ms = timeout_of(all);
+	*timeout_ms = has_backlog ? 0 : timeout_of(all);
 	return count;
 }
 

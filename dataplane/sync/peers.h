@@ -23,6 +23,7 @@ struct sync_peer {
 	uint64_t confirmed_ms;      /* when it last acknowledged a new scan */
 	uint64_t fitness, revision; /* the values of its frames */
 	struct standing_lag lag;    /* this node's revision that it has yet to reach */
+	uint64_t entries;           /* in use in its flow table */
 	uint32_t mtu;               /* of its uplink */
 	uint32_t next_entry;        /* UINT32_MAX: it has had all */
 };
@@ -36,6 +37,7 @@ struct sync_peers {
 	struct sync_board *board;
 	struct standing_revision revision; /* the board has it only while this node could serve */
 	bool holds_imports;
+	bool table_can_grow; /* so copies wait for room, and are not dropped */
 
 	int listener;
 	struct sync_peer at[DP_SYNC_NODES_MAX - 1];

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "dataplane/clock.h"
@@ -34,6 +35,7 @@ struct sync {
 	pthread_t thread;
 	int to_thread, to_driver; /* eventfds */
 	uint64_t services_digest;
+	uint64_t entries_of_peers;
 	struct dp_sync logged;
 	char pin_dir[PATH_MAX / 2];
 };
@@ -134,6 +136,20 @@ void sync_hold_imports(struct sync *s, bool holds)
 	unlock_and_wake(s);
 }
 
+void sync_note_failed_growth(struct sync *s)
+{
+	if (!s)
+		return;
+	lock(s);
+	s->peers.table_can_grow = false;
+	unlock_and_wake(s);
+}
+
+uint64_t sync_entries_of_peers(const struct sync *s)
+{
+	return s ? s->entries_of_peers : 0;
+}
+
 static int map_tables(struct sync *s)
 {
 	const int err = xdp_maps_open(&s->maps, s->pin_dir, XDP_MAPS_WRITE, NULL);
@@ -163,6 +179,7 @@ void sync_follow_tables(struct sync *s)
 		return;
 	lock(s);
 	s->sizes = sizes;
+	s->peers.table_can_grow = sizes.halvings[FL_SIZE_CONNS];
 	xdp_maps_close(&s->maps);
 	s->map_error = map_tables(s);
 	sync_peers_retry(&s->peers, true);
@@ -375,6 +392,9 @@ bool sync_work(struct sync *s, director_added *added, void *context)
 	status.error = s->map_error;
 	if (!status.error && s->peers.listener < 0)
 		status.error = s->peers.listener;
+	s->entries_of_peers = 0;
+	for (uint32_t i = 0; i < status.peer_count; i++)
+		s->entries_of_peers = MAX(s->entries_of_peers, s->peers.at[i].entries);
 	memcpy(ids, s->added, sizeof(ids));
 	memset(s->added, 0, sizeof(ids));
 	pthread_mutex_unlock(&s->lock);

@@ -388,6 +388,8 @@ int xdp_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applie
 	while (!err) {
 		int grown = growth_for_mesh(dp, mesh, error); /* a failed apply has used ids too */
 
+		if (grown > 0) /* so have the imports during that growth */
+			continue;
 		err = grown;
 		if (grown < 0)
 			break;

@@ -2,6 +2,7 @@
 #include "dataplane/kernel/load/demand.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "dataplane/kernel/load/carry.h"
 #include "dataplane/kernel/xdp.h"
@@ -15,6 +16,7 @@ enum {
 	EARLY_PERCENT = 25,
 	CONNS_EARLY_PERCENT = 12, /* a short connection has three entries */
 	CONNS_FAST_PERCENT = 4,   /* between two looks */
+	CONNS_CROWDED_PERCENT = 40,
 	LATE_PERCENT = 75,
 	TRAFFIC_STEP = 3, /* doublings */
 	FAILURE_STEP = 2,
@@ -94,8 +96,6 @@ static void of_servers(const struct lb_director_tables *t, const struct dp_mesh 
 		    s->server_count + director_ring_size(&(struct director_service){
 					  .server_count = s->server_count, .ring_size = s->ring_size, .balancing = s->balancing});
 	}
-	if (mesh->sync_port) /* copies wait during a growth, so a flood must not be able to cause one */
-		sizes->halvings[FL_SIZE_CONNS] = sizes->halvings[FL_SIZE_BINDINGS] = 0;
 	need(sizes, FL_SIZE_POOLS, pools);
 	need(sizes, FL_SIZE_SERVERS, servers);
 	need(sizes, FL_SIZE_CELLS, cells / SLOTS_PER_ENTRY);
@@ -129,13 +129,31 @@ void demand_of_failure(struct dataplane *dp, int err, struct fl_sizes *sizes)
 		step(sizes, lacks_cells ? FL_SIZE_CELLS : FL_SIZE_INDEX, FAILURE_STEP);
 }
 
-static uint32_t conns_percent(const struct lb_director_tables *t)
+uint64_t demand_conns_used(const struct lb_director_tables *t)
 {
 	uint32_t used = 0;
 
 	for (uint32_t i = 0; i < TAGS_SAMPLE; i++)
 		used += (uint32_t)__builtin_popcountll(lb_read_once(&t->tags[i % t->groups]) & 0x8080808080808080ULL);
-	return used * 100 / (TAGS_SAMPLE * LB_CONN_WAYS);
+	return (uint64_t)used * t->groups / TAGS_SAMPLE;
+}
+
+static uint32_t percent_of_conns(const struct lb_director_tables *t, uint64_t entries)
+{
+	return (uint32_t)(entries * 100 / t->groups / LB_CONN_WAYS);
+}
+
+bool demand_conns_are_crowded(const struct lb_director_tables *t)
+{
+	return percent_of_conns(t, demand_conns_used(t)) > CONNS_CROWDED_PERCENT;
+}
+
+/* A standby gets copies of only some of the holder's entries, but all of its traffic at a failover. */
+static uint64_t conns_needed(const struct dataplane *dp)
+{
+	const uint64_t own = demand_conns_used(&dp->maps.tables.director) + dp->growth.conns_coming;
+
+	return MAX(own, sync_entries_of_peers(dp->sync));
 }
 
 static uint32_t percent_of(const struct dataplane *dp, enum fl_size group)
@@ -145,11 +163,20 @@ static uint32_t percent_of(const struct dataplane *dp, enum fl_size group)
 	if (group == FL_SIZE_FLOWS)
 		return flow_room_percent(&dp->flow_room, &dp->maps);
 	if (group == FL_SIZE_CONNS)
-		return t->director ? conns_percent(t) + (uint32_t)(dp->growth.conns_coming * 100 / t->groups / LB_CONN_WAYS) : 0;
+		return t->director ? percent_of_conns(t, conns_needed(dp)) : 0;
 	return carry_cache_percent(dp->pin_dir, group);
 }
 
-/* A table that fills fast gets its full size at once, because a second growth would pause it for longer. */
+/* A second growth would pause a table that fills fast for longer, and would delay the peers' copies again. */
+static bool needs_full_size(const struct dataplane *dp, enum fl_size group, uint32_t percent)
+{
+	if (percent > LATE_PERCENT)
+		return true;
+	if (group != FL_SIZE_CONNS)
+		return false;
+	return dp->sync || percent >= dp->growth.conns_percent + CONNS_FAST_PERCENT;
+}
+
 void demand_of_traffic(struct dataplane *dp, struct fl_sizes *sizes)
 {
 	if (dp->sync) /* for a server that only a peer lists */
@@ -157,11 +184,9 @@ void demand_of_traffic(struct dataplane *dp, struct fl_sizes *sizes)
 	for (enum fl_size group = FL_SIZE_FLOWS; group <= FL_SIZE_SOCKETS; group++) {
 		const uint32_t percent = sizes->halvings[group] ? percent_of(dp, group) : 0;
 		const bool is_conns = group == FL_SIZE_CONNS;
-		const bool is_fast =
-		    percent > LATE_PERCENT || (is_conns && percent >= dp->growth.conns_percent + CONNS_FAST_PERCENT);
 
 		if (percent > (is_conns ? CONNS_EARLY_PERCENT : EARLY_PERCENT))
-			step(sizes, group, is_fast ? 2 * TRAFFIC_STEP : TRAFFIC_STEP);
+			step(sizes, group, needs_full_size(dp, group, percent) ? 2 * TRAFFIC_STEP : TRAFFIC_STEP);
 		if (is_conns)
 			dp->growth.conns_percent = percent;
 	}

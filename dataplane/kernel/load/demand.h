@@ -11,4 +11,9 @@ void demand_of_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct fl_
 void demand_of_failure(struct dataplane *dp, int err, struct fl_sizes *sizes);
 /* By samples of the tables that programs fill. */
 void demand_of_traffic(struct dataplane *dp, struct fl_sizes *sizes);
+
+/* By a sample: the entries of the director's flow table that are in use. */
+uint64_t demand_conns_used(const struct lb_director_tables *t);
+/* Is that table so full that it must keep its room for the node's own flows? demand_of_traffic has it grow long before. */
+bool demand_conns_are_crowded(const struct lb_director_tables *t);
 #endif

@@ -114,8 +114,11 @@ static int merge(struct dataplane *dp, const struct retired *old)
 	const uint64_t table_key = dp->maps.tables.config->table_key;
 	int err = 0;
 
-	if (has_grown(dp, old, FL_SIZE_CONNS) && old->maps.tables.director.director)
+	if (has_grown(dp, old, FL_SIZE_CONNS) && old->maps.tables.director.director) {
+		/* An import may have added a server since the staging. */
+		dp->maps.tables.director.director->next_server = old->maps.tables.director.director->next_server;
 		director_merge(&dp->maps.tables.director, &old->maps.tables.director);
+	}
 	FLOW_TABLES_FOR_EACH (&old->maps.tables, from) {
 		const struct flow_table to = flow_table_of(&dp->maps.tables, from.ipv6 ? LB_FAMILY_IPV6 : LB_FAMILY_IPV4);
 
@@ -199,9 +202,14 @@ int growth_switch(struct dataplane *dp, struct error *error)
 	/* The new programs need it from their first packet, and not only after the next apply. */
 	if (!cutter_find(&cutter) && cutter.out && cutter.in)
 		bpf_map_update_elem(dp->maps.fd[XDP_MAP_CUTTERS], &(uint32_t){0}, &cutter, BPF_ANY);
+	sync_hold_imports(dp->sync, true);
 	if (err > 0)
 		err = switch_from(dp, &old);
 	free(old.filters);
+	if (!err) {
+		sync_follow_tables(dp->sync);
+		sync_hold_imports(dp->sync, false);
+	}
 	return failure(error, err);
 }
 
@@ -243,10 +251,14 @@ static int grow(struct dataplane *dp, struct fl_sizes *next, struct error *error
 
 	if (!memcmp(next->halvings, dp->growth.sizes.halvings, sizeof(next->halvings)))
 		return 0;
-	sync_hold_imports(dp->sync, true); /* until the apply that follows */
+	/* The switch merges the flows that imports add meanwhile, but not their servers. */
+	sync_hold_imports(dp->sync, next->halvings[FL_SIZE_SERVERS] != dp->growth.sizes.halvings[FL_SIZE_SERVERS]);
 	next->generation++;
 	next->paused_until_ns = 0;
 	err = failure(error, stage_and_exchange(dp, next)) ?: xdp_reopen(dp, error);
+	sync_hold_imports(dp->sync, true); /* until the apply that follows */
+	if (err)
+		sync_note_failed_growth(dp->sync);
 	return err ? err : 1;
 }
 

@@ -17,7 +17,7 @@
  *   XDP leaves all frames to tc, and tc opens no flow | merge, replace the filters | merge again, end the pause
  *
  * with a grace period at each bar. No flow can then exist in one generation alone while both run. Packets for servers
- * wait out the pause (held.h).
+ * wait out the pause (held.h). The peers' copies go into the old table until the switch, and into the new one after it.
  *
  * Each open finishes a growth that it finds, so a killed daemon needs no other recovery. Until then the old programs
  * forward by the old tables, and a pause ends by itself.

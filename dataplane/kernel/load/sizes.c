@@ -103,8 +103,6 @@ int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes
 		*sizes = least;
 		for (enum fl_size group = 0; o->servers && group < FL_SIZE_COUNT; group++)
 			sizes->halvings[group] += beside_servers[group];
-		if (o->copies_flows) /* as demand_of_mesh will ask */
-			sizes->halvings[FL_SIZE_CONNS] = sizes->halvings[FL_SIZE_BINDINGS] = 0;
 	}
 	fix_named(pin_dir, o, sizes);
 	return sizes_write(pin_dir, sizes);

@@ -837,10 +837,6 @@ void sync_hold_imports(struct sync *sync, bool holds)
 {
 	(void)sync, (void)holds;
 }
-void sync_follow_tables(struct sync *sync)
-{
-	(void)sync;
-}
 bool sync_has_peer(const struct sync *sync)
 {
 	return sync;
