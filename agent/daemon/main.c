@@ -256,6 +256,7 @@ static int open_worker(struct program *program, struct error *error)
 				      .self_test = true,
 				      .servers = s->no_containers,
 				      .grows = s->no_containers,
+				      .grows_by_mesh = true,
 				      .defers_growth = true,
 				      .pin_dir = s->pin_dir,
 				      .run_dir = s->run_dir,

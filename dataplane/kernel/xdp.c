@@ -115,6 +115,17 @@ static void xdp_close(struct dataplane *dp)
 	free(dp);
 }
 
+/* Tasks that come and go must not make their table grow, so half of it stays for one apply's new ones. */
+static uint32_t task_ids_in_turn(const struct dataplane *dp)
+{
+	enum { LEAST = 128 }; /* so that a free id rests */
+	const uint32_t half = (uint32_t)LB_TASKS_MAX / 2 >> dp->growth.sizes.halvings[FL_SIZE_TASKS];
+
+	if (half < LEAST)
+		return LEAST;
+	return half < OUTCOMES_TASK_IDS ? half : OUTCOMES_TASK_IDS;
+}
+
 static int open_tables(struct dataplane *dp, struct error *error)
 {
 	int err = xdp_maps_open(&dp->maps, dp->pin_dir, XDP_MAPS_WRITE, error);
@@ -130,7 +141,7 @@ static int open_tables(struct dataplane *dp, struct error *error)
 				 "the tables pinned under %s contradict themselves; remove them with: "
 				 "fairlead detach",
 				 dp->pin_dir);
-	tables_reuse_tasks_below(dp->tables, OUTCOMES_TASK_IDS);
+	tables_reuse_tasks_below(dp->tables, task_ids_in_turn(dp));
 	tables_on_move(dp->tables, backend_moved);
 	tables_on_detour(dp->tables, detour_spilled);
 	reserve_published_ports(&dp->maps.tables, dp->reserved); /* what the daemon before us reserved */
@@ -186,6 +197,7 @@ static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_ho
 	dp->namespaces.folder = o->namespaces;
 	dp->growth.options = *o;
 	dp->growth.options.grows = o->grows && !hooks.steer; /* fairlead-dpdk maps the tables once */
+	dp->growth.options.grows_by_mesh = o->grows_by_mesh && !hooks.steer;
 }
 
 static int start(struct dataplane *dp, const struct dp_options *o, struct error *error)
@@ -279,7 +291,7 @@ int xdp_open_with(const struct dp_options *o, const struct xdp_hooks *hooks,
 	init(dp, o, hooks ? *hooks : (struct xdp_hooks){0});
 	err = start(dp, o, error);
 	if (!err && !dp->growth.options.grows)
-		err = growth_to_full_size(dp, error);
+		err = growth_to_first_sizes(dp, error);
 	if (err < 0) {
 		xdp_close(dp);
 		return err;

@@ -10,7 +10,6 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "dataplane/library/failover.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/library/values.h"
 #include "dataplane/machine/fork_close.h"

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "dataplane/clock.h"
@@ -267,9 +268,14 @@ static bool is_full_size(const struct fl_sizes *sizes)
 	return !memcmp(sizes->halvings, (struct fl_sizes){0}.halvings, sizeof(sizes->halvings));
 }
 
-int growth_to_full_size(struct dataplane *dp, struct error *error)
+int growth_to_first_sizes(struct dataplane *dp, struct error *error)
 {
-	return grow(dp, &(struct fl_sizes){.generation = dp->growth.sizes.generation}, error);
+	const struct fl_sizes first = sizes_first(&dp->growth.options);
+	struct fl_sizes next = dp->growth.sizes;
+
+	for (size_t group = 0; group < sizeof(next.halvings); group++)
+		next.halvings[group] = MIN(next.halvings[group], first.halvings[group]);
+	return grow(dp, &next, error);
 }
 
 int growth_for_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)

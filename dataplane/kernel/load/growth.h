@@ -45,7 +45,7 @@ int growth_end(struct dataplane *dp, struct error *error);
  * These grow the tables if that is needed, and return 1 then: the driver is as after an open. 0: there is no need, or the
  * tables have their full size. After a negative errno dp->tables may be NULL; xdp_reopen then tries again.
  */
-int growth_to_full_size(struct dataplane *dp, struct error *error);
+int growth_to_first_sizes(struct dataplane *dp, struct error *error); /* of adopted tables that are smaller than new ones */
 int growth_for_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
 int growth_for_failure(struct dataplane *dp, int err, struct error *error);
 /* Looks at most five times a second. True: apply again. */

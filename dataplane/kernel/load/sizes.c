@@ -36,6 +36,29 @@ static const uint8_t beside_servers[FL_SIZE_COUNT] = {
     [FL_SIZE_FLOWS] = 3, [FL_SIZE_BINDINGS] = 3, [FL_SIZE_REDIRECTS] = 3, [FL_SIZE_SOCKETS] = 2,
 };
 
+/*
+ * With dp_options.grows_by_mesh. The first three have counters on every possible CPU, 7 MiB at full size. The tables that
+ * traffic fills have their full size, so no burst needs the daemon, and no growth pauses new flows.
+ */
+static const struct fl_sizes by_mesh = {.halvings = {
+					    [FL_SIZE_BACKENDS] = 5, /* 2,304 */
+					    [FL_SIZE_TASKS] = 7,    /* 256 */
+					    [FL_SIZE_SERVERS] = 6,  /* 256 */
+					    [FL_SIZE_SLOTS] = 2,    /* 4,194,304 */
+					    [FL_SIZE_CELLS] = 3,    /* 1,048,576 */
+					}};
+
+struct fl_sizes sizes_first(const struct dp_options *o)
+{
+	struct fl_sizes sizes = least;
+
+	if (!o->grows)
+		return o->grows_by_mesh ? by_mesh : (struct fl_sizes){0};
+	for (enum fl_size group = 0; o->servers && group < FL_SIZE_COUNT; group++)
+		sizes.halvings[group] += beside_servers[group];
+	return sizes;
+}
+
 uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group)
 {
 	return map_rows[map_of_group(group)].entries >> sizes->halvings[group];
@@ -99,11 +122,8 @@ int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes
 
 	if (err && err != -ENOENT)
 		return err;
-	if (err && o->grows && !is_pinned(pin_dir, XDP_MAP_CONFIG)) {
-		*sizes = least;
-		for (enum fl_size group = 0; o->servers && group < FL_SIZE_COUNT; group++)
-			sizes->halvings[group] += beside_servers[group];
-	}
+	if (err && !is_pinned(pin_dir, XDP_MAP_CONFIG))
+		*sizes = sizes_first(o);
 	fix_named(pin_dir, o, sizes);
 	return sizes_write(pin_dir, sizes);
 }

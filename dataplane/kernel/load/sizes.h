@@ -10,7 +10,9 @@
 
 struct bpf_object;
 
-/* Pins the record unless it is there, and reads it. New tables are small if options->grows. 0 or a negative errno. */
+/* The record of new tables, unless the options name a size. */
+struct fl_sizes sizes_first(const struct dp_options *options);
+/* Pins the record unless it is there, and reads it. 0 or a negative errno. */
 int sizes_begin(const char *pin_dir, const struct dp_options *options, struct fl_sizes *sizes);
 /* 0 or a negative errno; *sizes is all zeros then. */
 int sizes_read(const char *pin_dir, struct fl_sizes *sizes);

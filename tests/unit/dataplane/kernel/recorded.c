@@ -901,7 +901,7 @@ int growth_end(struct dataplane *dp, struct error *error)
 	(void)dp, (void)error;
 	return 0;
 }
-int growth_to_full_size(struct dataplane *dp, struct error *error)
+int growth_to_first_sizes(struct dataplane *dp, struct error *error)
 {
 	(void)dp, (void)error;
 	return 0;
