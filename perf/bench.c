@@ -10,6 +10,7 @@
 #include "perf/bench_packet.h"
 #include "perf/bench_paths.h"
 #include "perf/bench_ring.h"
+#include "perf/connections/command.h"
 
 /* Runs the program at this path from our own directory. Returns only if it fails, with errno set. */
 static void run_beside(const char *relative, char **argv)
@@ -31,6 +32,13 @@ static int bench_dpdk(int argc, char **argv)
 	return 1;
 }
 
+static int bench_connections(int argc, char **argv)
+{
+	const int status = connections_command(argc, argv, NULL);
+
+	return status == CONNECTIONS_NEED_DPDK ? bench_dpdk(argc, argv) : status;
+}
+
 /* These commands build hosts from namespaces, with the lab's Python. */
 static int bench_lab(int argc, char **argv)
 {
@@ -46,6 +54,7 @@ static const struct {
 	const char *name, *help;
 	int (*run)(int argc, char **argv);
 } commands[] = {
+    {"connections", "CPU time of whole connections in steady state, in Fairlead or any balancer (root)", bench_connections},
     {"packet", "time per packet in the XDP program, compared with baselines (root)", bench_packet},
     {"cycles", "cycles per packet in the DPDK forwarder, compared with a baseline", bench_dpdk},
     {"pktgen", "a packet generator, for any load balancer", bench_dpdk},
@@ -56,7 +65,7 @@ static const struct {
     {"servers", "fullnat to ordinary servers, compared with nftables and HAProxy (root)", bench_lab},
     {"all", "balancers, whole paths, packet, overlay and dns in one report (root)", bench_lab},
     {"compare", "list the regressions between two reports", bench_lab},
-    {"versus", "compare the time per packet of two builds, with confidence intervals (root)", bench_lab},
+    {"versus", "compare the time per packet or connection of two builds, with confidence intervals (root)", bench_lab},
     {"load", "HTTP, HTTPS, TCP and UDP load on any servers or load balancers", bench_load},
     {"ring", "time to build and rebuild a ring", bench_ring},
 };
@@ -66,7 +75,7 @@ static void usage(FILE *to)
 {
 	fprintf(to, "usage: fairlead-bench COMMAND [options]\n\n");
 	for (int i = 0; i < COMMANDS; i++)
-		fprintf(to, "  %-9s %s\n", commands[i].name, commands[i].help);
+		fprintf(to, "  %-11s %s\n", commands[i].name, commands[i].help);
 }
 
 int main(int argc, char **argv)

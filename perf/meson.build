@@ -4,6 +4,18 @@ floors_object = custom_target('floors.bpf.o', input: 'floors.bpf.c', output: 'fl
             '-c', '@INPUT@', '-o', '@OUTPUT@'])
 floors_skeleton = custom_target('floors.skel.h', input: floors_object, output: 'floors.skel.h',
   capture: true, command: [bpftool, 'gen', 'skeleton', '@INPUT@', 'name', 'fl_floors'])
+driver_object = custom_target('driver.bpf.o', input: 'connections/driver.bpf.c', output: 'driver.bpf.o', depfile: 'driver.bpf.d',
+  command: [bpf_clang, bpf_args, '-MD', '-MF', '@DEPFILE@', '-c', '@INPUT@', '-o', '@OUTPUT@'])
+driver_skeleton = custom_target('driver.skel.h', input: driver_object, output: 'driver.skel.h',
+  capture: true, command: [bpftool, 'gen', 'skeleton', '@INPUT@', 'name', 'fl_driver'])
+# Both programs have `connections`, so that DPDK and the other sides take turns in one process.
+traffic_sources = files('connections/cases.c', 'connections/segment.c', 'connections/sockets.c', 'connections/traffic.c')
+connections_deps = [maps_dep, version_dep, netlink_client_dep, jansson_dep, m_dep, threads_dep]
+connections_dep = declare_dependency(dependencies: connections_deps, link_with: static_library('connections', traffic_sources,
+  'connections/clock.c', 'connections/command.c', 'connections/driver.c', 'connections/in_process.c', 'connections/link.c',
+  'connections/node.c', 'connections/plan.c', 'connections/report.c', 'connections/side.c', 'harness.c', 'network.c', 'packet_peer.c',
+  '../dataplane/kernel/load/object.c', '../dataplane/kernel/load/object_overlay6.c', '../dataplane/machine/rtnl.c',
+  driver_skeleton, bpf_skeletons, dependencies: connections_deps))
 # Installed programs find each other by relative paths, so that a DESTDIR works too.
 bench_libexec = get_option('libexecdir') / 'fairlead-bench'
 bench_scripts = get_option('datadir') / 'fairlead-bench'
@@ -12,18 +24,18 @@ configure_file(output: 'bench_paths.h', configuration: {'FL_BENCH_LIBEXEC': '"@0
   get_option('prefix') / get_option('bindir'), get_option('prefix') / bench_libexec, check: true).stdout().strip())})
 load_sources = files('bench_load.c', 'load_answer.c', 'load_client.c', 'load_plan.c', 'load_report.c', 'load_request.c',
   'load_result.c', 'load_run.c', 'load_stream.c', 'load_target.c')
-fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_packet.c', 'harness.c',
+fairlead_bench = executable('fairlead-bench', 'bench.c', 'bench_ring.c', 'bench_packet.c',
   'histogram.c', load_sources, 'packet_bed.c',
   'packet_cases.c', 'packet_director.c',
-  'packet_flood.c', 'packet_ipv6.c', 'packet_memory.c', 'packet_peer.c', 'packet_report.c', 'packet_servers.c',
-  'packet_options.c', 'packet_world.c', '../dataplane/machine/rtnl.c',
+  'packet_flood.c', 'packet_ipv6.c', 'packet_memory.c', 'packet_report.c', 'packet_servers.c',
+  'packet_options.c', 'packet_world.c',
   floors_skeleton, bpf_skeletons,
-    dependencies: [maps_dep, version_dep, netlink_client_dep, jansson_dep, m_dep, ssl_dep, crypto_dep, threads_dep], install: true)
+    dependencies: [connections_dep, ssl_dep, crypto_dep], install: true)
 if dpdk_dep.found()
   fairlead_bench_dpdk = executable('fairlead-bench-dpdk', 'dpdk_bench.c', 'dpdk_cycles.c', 'dpdk_flow_side.c', 'dpdk_servers.c',
     'dpdk_pktgen.c', 'pktgen_frames.c', 'pktgen_options.c', 'pktgen_report.c', 'pktgen_run.c', 'pktgen_search.c',
-    'histogram.c', 'harness.c',
-    dependencies: [dpdk_forward_dep, version_dep, library_dep, lbtables_dep, dpdk_dep, jansson_dep, m_dep], install: true)
+    'histogram.c', 'connections/burst.c', link_args: '-Wl,--wrap=clock_gettime',
+    dependencies: [dpdk_forward_dep, connections_dep, library_dep, lbtables_dep, dpdk_dep, jansson_dep, m_dep], install: true)
 endif
 executable('connect-cost', 'connect_cost.c')
 

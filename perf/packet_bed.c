@@ -3,10 +3,7 @@
 
 #include <errno.h>
 #include <linux/membarrier.h>
-#include <linux/net_namespace.h>
-#include <linux/rtnetlink.h>
 #include <net/if.h>
-#include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,10 +15,10 @@
 #include <bpf/libbpf.h>
 
 #include "dataplane/kernel/load/sizes.h"
-#include "dataplane/machine/rtnl.h"
 #include "lbtables/mesh/lb_flow_entry.h"
 #include "lbtables/packet/lb_hash.h"
 #include "perf/harness.h"
+#include "perf/network.h"
 #include "perf/packet_director.h"
 #include "perf/packet_ipv6.h"
 
@@ -303,30 +300,9 @@ int packet_bed_refill(struct packet_bed *bed)
 
 int packet_bed_isolate(void)
 {
-	char bytes[128] __attribute__((aligned(8)));
-	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
-	int err;
+	const int err = network_isolate();
 
-	request->nlmsg_type = RTM_NEWNSID;
-	mnl_nlmsg_put_extra_header(request, sizeof(struct rtgenmsg));
-	mnl_attr_put_u32(request, NETNSA_PID, (uint32_t)getpid());
-	mnl_attr_put_u32(request, NETNSA_NSID, 0);
-	err = unshare(CLONE_NEWNET) ? -errno : rtnl_talk(request);
 	return err ? complain("cannot make a network namespace", err) : 0;
-}
-
-int packet_bed_add_veth(const char *name, const uint8_t *mac)
-{
-	char bytes[256] __attribute__((aligned(8)));
-	struct nlmsghdr *request = rtnl_new_link(bytes, name);
-	struct nlattr *kind;
-
-	if (mac)
-		mnl_attr_put(request, IFLA_ADDRESS, 6, mac);
-	kind = mnl_attr_nest_start(request, IFLA_LINKINFO);
-	mnl_attr_put_strz(request, IFLA_INFO_KIND, "veth");
-	mnl_attr_nest_end(request, kind);
-	return rtnl_talk(request);
 }
 
 int packet_bed_attach_drivers(const struct packet_bed *bed)
@@ -338,7 +314,7 @@ int packet_bed_attach_drivers(const struct packet_bed *bed)
 
 	for (size_t i = 0; i < sizeof(drivers) / sizeof(drivers[0]) && !err; i++, name[sizeof(name) - 2]++)
 		if (drivers[i] > 0)
-			err = packet_bed_add_veth(name, NULL) ?: bpf_xdp_attach((int)if_nametoindex(name), drivers[i], 0, NULL);
+			err = network_add_veth(name, NULL) ?: bpf_xdp_attach((int)if_nametoindex(name), drivers[i], 0, NULL);
 	return err ? complain("cannot attach a driver to a veth", err) : 0;
 }
 

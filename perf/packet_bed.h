@@ -118,7 +118,6 @@ int packet_bed_refill(struct packet_bed *bed);
 /* Moves this process into a new network namespace that has id 0 for itself, where socket lookups cost as
  * much as in a task's. 0 or a negative errno. */
 int packet_bed_isolate(void);
-int packet_bed_add_veth(const char *name, const uint8_t *mac); /* mac may be NULL */
 /* To links that are down. The test run of an XDP program that is attached nowhere sleeps for two RCU grace periods. */
 int packet_bed_attach_drivers(const struct packet_bed *bed);
 

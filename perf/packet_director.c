@@ -4,18 +4,15 @@
 #include <arpa/inet.h>
 #include <bpf/bpf.h>
 #include <errno.h>
-#include <linux/rtnetlink.h>
-#include <net/if.h>
 #include <pthread.h>
 #include <sched.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "bpf/slots.h"
 #include "dataplane/kernel/load/sizes.h"
-#include "dataplane/machine/rtnl.h"
 #include "lbtables/director/director.h"
 #include "perf/harness.h"
+#include "perf/network.h"
 #include "perf/packet_world.h"
 
 #pragma GCC diagnostic push
@@ -27,8 +24,6 @@
 #include "bpf/xdp6.skel.h"
 #include "perf/floors.skel.h"
 #pragma GCC diagnostic pop
-
-enum { ROUTER = 0xc00002fe };
 
 static int put_program(const struct bpf_map *calls, uint32_t slot, int program)
 {
@@ -93,74 +88,6 @@ void packet_director_close(struct packet_bed *bed)
 	fl_tc__destroy(bed->tc);
 }
 
-static int add_uplink(uint32_t *ifindex)
-{
-	int err = packet_bed_add_veth("uplink", own_mac);
-
-	if (!err)
-		err = rtnl_bring_up("veth0"); /* the kernel's name for the other end */
-	if (!err)
-		err = rtnl_bring_up("uplink");
-	if (!err)
-		err = rtnl_bring_up("lo"); /* without a local table the kernel takes no gateway */
-	*ifindex = if_nametoindex("uplink");
-	return err;
-}
-
-static void *new_entry(char *bytes, uint16_t type, size_t header)
-{
-	struct nlmsghdr *request = mnl_nlmsg_put_header(bytes);
-
-	request->nlmsg_type = type;
-	request->nlmsg_flags = NLM_F_CREATE;
-	return mnl_nlmsg_put_extra_header(request, header);
-}
-
-/* A reply's next hop comes from the kernel's tables, which are this process's own (packet_bed_isolate). */
-static int add_router(uint32_t ifindex)
-{
-	char bytes[256] __attribute__((aligned(8)));
-	struct nlmsghdr *request = (struct nlmsghdr *)bytes;
-	FILE *forwarding;
-	int err;
-
-	*(struct rtmsg *)new_entry(bytes, RTM_NEWROUTE, sizeof(struct rtmsg)) =
-	    (struct rtmsg){.rtm_family = AF_INET, .rtm_table = RT_TABLE_MAIN, .rtm_type = RTN_UNICAST, .rtm_flags = RTNH_F_ONLINK};
-	mnl_attr_put_u32(request, RTA_GATEWAY, htonl(ROUTER));
-	mnl_attr_put_u32(request, RTA_OIF, ifindex);
-	err = rtnl_talk(request);
-	if (err)
-		return err;
-	*(struct ndmsg *)new_entry(bytes, RTM_NEWNEIGH, sizeof(struct ndmsg)) =
-	    (struct ndmsg){.ndm_family = AF_INET, .ndm_ifindex = (int)ifindex, .ndm_state = NUD_PERMANENT};
-	mnl_attr_put_u32(request, NDA_DST, htonl(ROUTER));
-	mnl_attr_put(request, NDA_LLADDR, sizeof(router_mac), router_mac);
-	err = rtnl_talk(request);
-	if (err)
-		return err;
-	forwarding = fopen("/proc/sys/net/ipv4/conf/uplink/forwarding", "we");
-	if (!forwarding)
-		return -errno;
-	fputs("1", forwarding);
-	return fclose(forwarding) ? -errno : 0;
-}
-
-static void route_server(void *context, uint32_t id)
-{
-	static const struct in6_addr router6 = {.s6_addr = {0xfe, 0x80, [15] = 1}},
-				     own6 = {.s6_addr = {0x20, 0x01, 0x0d, 0xb8, 0, 1, [15] = 1}};
-	const struct packet_bed *bed = context;
-	const struct lb_director_tables *t = &bed->director.tables.director;
-	const struct director_route route = {.ifindex = bed->l.config->uplink_ifindex,
-					     .gateway_be = htonl(ROUTER),
-					     .source_be = htonl(OWN),
-					     .mtu = bed->l.config->uplink_mtu,
-					     .mac = router_mac};
-
-	director_set_route6(&t->ipv6.servers[id], &router6, &own6);
-	director_set_route(&t->servers[id], &route);
-}
-
 static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
 {
 	const bool translates = forward < LB_FORWARD_DR, ipv6 = number == PACKET_IPV6_PORT;
@@ -184,7 +111,7 @@ static int add_service(struct packet_bed *bed, uint16_t number, uint8_t forward)
 	}
 	if (number == PACKET_WLC_PORT)
 		pool.balancing.scheduler = BALANCING_WLC;
-	id = director_set_service(&bed->director.tables.director, &pool, route_server, bed);
+	id = director_set_service(&bed->director.tables.director, &pool, network_route_server, &bed->director.tables.director);
 	if (id < 0)
 		return id;
 	service.pool = (uint16_t)id;
@@ -214,11 +141,10 @@ int packet_director_fill(struct packet_bed *bed)
 {
 	struct director_config director = {.local_first = 32768, .local_last = 60999, .has_fullnat = true};
 	struct lb_config config = *bed->l.config;
-	int err = add_uplink(&config.uplink_ifindex);
+	int err = network_add_uplink();
 
 	memcpy(director.mac, own_mac, sizeof(own_mac));
-	if (!err)
-		err = add_router(config.uplink_ifindex);
+	config.uplink_ifindex = network_uplink();
 	if (!err)
 		err = tables_set_config(bed->tables, &config);
 	if (!err)

@@ -7,7 +7,7 @@ over several starts. The exit status is 1 if a case has become slower.
 
     fairlead-bench versus old/perf/fairlead-bench new/perf/fairlead-bench --servers --only fullnat_hot,fullnat_new
 
-Other options go to `fairlead-bench packet`.
+Other options go to `fairlead-bench packet`, or with --connections to `fairlead-bench connections`.
 """
 import argparse
 import contextlib
@@ -32,11 +32,12 @@ class Failed(Exception):
 
 
 class Build:
-    """One start of a build's `packet --paced`."""
+    """One start of a build's `packet --paced` or `connections --paced`."""
 
     def __init__(self, command: list[str], stack: contextlib.ExitStack) -> None:
         self.command = command
-        self.process = stack.enter_context(subprocess.Popen([*command[:2], "--repeat", str(REPEAT), *command[2:], "--paced"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+        repeat = ["--repeat", str(REPEAT)] if command[1] == "packet" else []
+        self.process = stack.enter_context(subprocess.Popen([*command[:2], *repeat, *command[2:], "--paced"], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                                                             text=True, bufsize=1))
 
     def answer(self) -> str:
@@ -125,7 +126,7 @@ def summarize(starts: list[tuple[float, float]]) -> Row:
 
 
 def measure(arguments: argparse.Namespace, options: list[str]) -> dict[str, Row]:
-    commands = [[program, "packet", *options] for program in (arguments.old, arguments.new)]
+    commands = [[program, "connections" if arguments.connections else "packet", *options] for program in (arguments.old, arguments.new)]
     method = side_by_side if is_paced(arguments.old) and is_paced(arguments.new) else in_whole_runs
     if method is in_whole_runs:
         print("One of the builds has no `packet --paced`, so whole runs take turns. Raise --starts.", file=sys.stderr)
@@ -142,10 +143,13 @@ def main() -> int:
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("old", help="a build's fairlead-bench")
     parser.add_argument("new")
-    parser.add_argument("--starts", type=int, default=24, help="of both programs (default 24)")
-    parser.add_argument("--rounds", type=int, default=3, help="for each start and case, at least (default 3)")
+    parser.add_argument("--connections", action="store_true", help="compare whole connections")
+    parser.add_argument("--starts", type=int, default=24, help="of both programs (default 24, with --connections 4)")
+    parser.add_argument("--rounds", type=int, default=3, help="for each start and case, at least (default 3, with --connections 11)")
     parser.add_argument("--least", type=float, default=2.5, metavar="PERCENT", help="smaller changes are none (default 2.5)")
     parser.add_argument("--json", type=pathlib.Path, metavar="FILE", help="also write the rows to a file")
+    if parser.parse_known_args()[0].connections:  # each start has a long warm-up
+        parser.set_defaults(starts=4, rounds=11)
     arguments, options = parser.parse_known_args()
     if arguments.starts < 2 or arguments.rounds < 1:
         parser.error("--starts is at least 2, and --rounds at least 1")
@@ -156,7 +160,8 @@ def main() -> int:
     if not rows:
         parser.exit(2, f"{parser.prog}: the two builds have no case in common\n")
     verdicts = {case: row.verdict(arguments.least / 100) for case, row in rows.items()}
-    print(f"{'net ns per packet':<24} {'old':>8} {'new':>8} {'ratio':>7}  95 % interval")
+    title = "net ns per exchange" if arguments.connections else "net ns per packet"
+    print(f"{title:<24} {'old':>8} {'new':>8} {'ratio':>7}  95 % interval")
     for case, row in rows.items():
         print(f"{case:<24} {row.old_ns:>8.1f} {row.new_ns:>8.1f} {row.ratio:>7.3f}  {row.low:.3f}..{row.high:.3f}  {verdicts[case]}".rstrip())
     if arguments.json:
