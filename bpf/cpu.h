@@ -21,7 +21,25 @@ struct fl_route {
 	uint32_t longest; /* IP length that is known to fit */
 	uint8_t macs[12]; /* as in the frame */
 };
-enum { FL_ROUTE_BITS = 6 };
+
+struct fl_route6 {
+	struct lb_addr6 from;
+	uint64_t jiffies;
+	uint32_t ifindex, longest;
+	uint8_t macs[12];
+	uint32_t protocol; /* IPv6's multipath hash always covers it */
+	struct lb_addr6 gateway, to;
+};
+
+/* The shared routes come first, by their source. Those of single clients follow (route_cache.h). */
+enum {
+	FL_SHARED_ROUTE_BITS = 2,
+	FL_OWN_ROUTE_BITS = 6,
+	FL_OWN_ROUTE6_BITS = 4,
+	FL_SHARED_ROUTES = 1 << FL_SHARED_ROUTE_BITS,
+	FL_ROUTES = FL_SHARED_ROUTES + (1 << FL_OWN_ROUTE_BITS),
+	FL_ROUTES6 = FL_SHARED_ROUTES + (1 << FL_OWN_ROUTE6_BITS),
+};
 
 /* The director's verdict, and the route of a reply. */
 struct fl_directed {
@@ -65,9 +83,10 @@ struct fl_cpu {
 	_Alignas(8) struct lb_encrypted_key encrypted_key;
 	_Alignas(8) struct lb_policy_flow policy_flow;
 	_Alignas(8) struct fl_ipsec6 ipsec6;
-	struct lb_budget budget; /* this and the next two outlive a packet */
+	struct lb_budget budget; /* this and the next three outlive a packet */
 	struct fl_icmp_spent icmp;
-	struct fl_route routes[1 << FL_ROUTE_BITS];
+	struct fl_route routes[FL_ROUTES];
+	struct fl_route6 routes6[FL_ROUTES6];
 	struct fl_held held;
 };
 _Static_assert(sizeof(struct fl_cpu) <= 32768, "the kernel's limit for a per-CPU value");

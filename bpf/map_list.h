@@ -17,6 +17,7 @@
 #include "bpf/counters.h"
 #include "bpf/cpu.h"
 #include "bpf/outgoing_key.h"
+#include "bpf/route_marks.h"
 #include "bpf/sizes.h"
 #include "bpf/slots.h"
 #include "bpf/steer_limits.h"
@@ -93,6 +94,7 @@ struct fl_encryption_status {
 	X(PATHS, fl_paths, HASH, uint32_t, uint32_t, LB_PATHS_MAX, UNPINNED, NEVER) /* struct lb_path by VTEP */ \
 	/* a bit for each slot of fl_ipv6_tc that has a program */ \
 	X(FILLED, fl_filled, ARRAY, uint32_t, uint32_t, 1, UNPINNED, NEVER) \
+	X(ROUTE_MARKS, fl_route_marks, ARRAY, uint32_t, struct fl_route_marks, 1, UNPINNED, NEVER) \
 	X(CPU, fl_cpu, PER_CPU, uint32_t, struct fl_cpu, 1, UNPINNED, NEVER)
 
 /* Overlay networks, for tc and the socket hooks. */

@@ -15,6 +15,51 @@ static __always_inline uint8_t fl_frame_tos(const LB_ENV_HOOK *ctx)
 	return ip[0] >> 4 == 6 ? lb_traffic_class(ip) : ip[LB_IP_TOS];
 }
 
+/* The protocol of such a frame, if it has no extension headers. */
+static __always_inline uint8_t fl_frame_protocol(const LB_ENV_HOOK *ctx)
+{
+	const uint8_t *ip = (const uint8_t *)(long)ctx->data + LB_AT_IP;
+
+	if (ip + LB_IP_MIN > (const uint8_t *)(long)ctx->data_end)
+		return 0;
+	return ip[0] >> 4 == 6 ? ip[LB_IP6_NEXT] : ip[LB_IP_PROTO];
+}
+
+static __always_inline long fl_lookup_route(LB_ENV_HOOK *ctx, const struct lb_config *config, struct bpf_fib_lookup *fib,
+					    uint64_t addrs, uint32_t ports, uint8_t protocol, uint32_t length)
+{
+	*fib = (struct bpf_fib_lookup){
+	    .family = 2, /* AF_INET */
+	    .l4_protocol = protocol,
+	    .sport = (uint16_t)ports,
+	    .dport = (uint16_t)(ports >> 16),
+	    .tos = fl_frame_tos(ctx),
+	    .tot_len = (uint16_t)length,
+	    .ipv4_src = (uint32_t)addrs,
+	    .ipv4_dst = (uint32_t)(addrs >> 32),
+	    .ifindex = config->uplink_ifindex,
+	};
+	return bpf_fib_lookup(ctx, fib, sizeof(*fib), 0);
+}
+
+/* The helper wants an interface that forwards, and for IPv6 the driver turns that on for the loopback interface alone. */
+static __always_inline long fl_lookup_flow_route6(LB_ENV_HOOK *ctx, struct bpf_fib_lookup *fib, const struct lb_addr6 *from,
+						  const struct lb_addr6 *to, uint32_t ports, uint8_t protocol, uint32_t length)
+{
+	*fib = (struct bpf_fib_lookup){
+	    .family = 10, /* AF_INET6 */
+	    .l4_protocol = protocol,
+	    .sport = (uint16_t)ports,
+	    .dport = (uint16_t)(ports >> 16),
+	    .flowinfo = __builtin_bswap32((uint32_t)fl_frame_tos(ctx) << 20),
+	    .tot_len = (uint16_t)length,
+	    .ifindex = LB_LOOPBACK_IFINDEX,
+	};
+	lb_addr6_store((uint8_t *)fib->ipv6_src, *from);
+	lb_addr6_store((uint8_t *)fib->ipv6_dst, *to);
+	return bpf_fib_lookup(ctx, fib, sizeof(*fib), 0);
+}
+
 /* Adds the fields of an IPv4 packet that leaves as it is. */
 static __always_inline void fl_fib_describe(struct bpf_fib_lookup *fib, const uint8_t *ip, const uint8_t *end)
 {

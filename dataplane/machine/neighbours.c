@@ -25,6 +25,7 @@ struct neighbours {
 	struct netlink_client requests;
 	bool knows_rules;
 	uint16_t rules;
+	uint64_t route_changes;
 };
 
 struct neighbours *neighbours_open(void)
@@ -92,10 +93,17 @@ bool neighbours_heard(struct neighbours *n, bool *addresses)
 			*addresses = true;
 		if (length <= 0 || first->nlmsg_type == RTM_NEWRULE || first->nlmsg_type == RTM_DELRULE)
 			n->knows_rules = false;
+		if (length <= 0 || (first->nlmsg_type != RTM_NEWNEIGH && first->nlmsg_type != RTM_DELNEIGH))
+			n->route_changes++;
 		heard = true;
 		errno = 0;
 	}
 	return heard;
+}
+
+uint64_t neighbours_route_changes(const struct neighbours *n)
+{
+	return n->route_changes;
 }
 
 /* Sends a request and hands the answer to parse; 0 or a negative errno. */

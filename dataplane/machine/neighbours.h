@@ -18,6 +18,8 @@ int neighbours_fd(const struct neighbours *n);
 /* Reads what was heard; true if something changed. addresses (may be NULL) is set if an interface
  * got or lost one, or a route of routes.h was deleted, and is otherwise left as it is. */
 bool neighbours_heard(struct neighbours *n, bool *addresses);
+/* Counts the events heard so far that may have changed a route or a rule. */
+uint64_t neighbours_route_changes(const struct neighbours *n);
 /* Ethernet address of the next hop towards address out of ifindex. 0; -ENOENT: not known yet, and
  * the kernel was asked to find it; -EHOSTUNREACH: the route leads elsewhere. mtu (may be NULL): that the
  * administrator gave the route, or that a router told; 0: the interface's. hop (may be NULL): its address, written on

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """The data plane follows the kernel's routes, neighbours, addresses and settings, in all their forms and as they change."""
+import contextlib
 import os
 import random
 import signal
@@ -9,7 +10,7 @@ import unittest
 
 from dpdk_test import needs_dpdk
 from premises import FAMILIES, WAIT_S, Premises, body_of
-from support import wait_for
+from support import make_socket, wait_for
 from lab.machine import twin
 from lab.servers import GATEWAY, HTTP, VIP, VIP6, service
 
@@ -82,6 +83,35 @@ class FormsTest(Host, unittest.TestCase):
         self.add(self.node, "route", f"{self.client.ip} via {self.router.ip} mtu 1300")
         self.serve(self.both([self.one]))
         wait_for(lambda: self.wait_served(VIP, **BULK) and "mtu 1300" in self.one.output(f"ip route get {self.node.ip}"), 5, "the server adapts")
+
+    def test_new_route_to_a_client_of_the_default_route(self):
+        """Most replies of a flow take the fast path, where such clients share a kept route."""
+        client = "198.51.100.7"
+        self.add(self.client, "address", f"{client}/32 dev lo")
+        self.add(self.router, "route", f"{client} via {self.client.ip}")
+        self.serve(self.both([self.one], 7100, protocols=("udp",))[:1])
+        server = self.listen(self.one, 7100, socket.SOCK_DGRAM)
+        asking = self.enterContext(make_socket(self.client, socket.SOCK_DGRAM, address=client))
+        asking.sendto(b"?", (VIP, 7100))
+        _, source = server.recvfrom(100)
+        asking.settimeout(0.2)
+
+        def replies():
+            for _ in range(10):
+                server.sendto(bytes(100), source)
+            count = 0
+            with contextlib.suppress(TimeoutError):
+                while asking.recv(100):
+                    count += 1
+            return count
+        self.addCleanup(self.node.daemon.process.send_signal, signal.SIGCONT)
+        for daemons_state in signal.SIGCONT, signal.SIGSTOP:
+            for _ in range(6):  # the daemon renews its marks meanwhile
+                wait_for(lambda: replies() == 10, WAIT_S, "the replies arrive")
+            self.node.daemon.process.send_signal(daemons_state)
+            self.node.run(f"ip route add blackhole {client}")
+            wait_for(lambda: not replies(), WAIT_S, "the new route applies")
+            self.node.run(f"ip route delete blackhole {client}")
 
     def test_interface_with_a_smaller_mtu_for_ipv6(self):
         self.addCleanup(self.client.run, "ip -6 route flush cache")

@@ -240,6 +240,7 @@ bool servers_work(struct dataplane *dp, bool heard)
 
 	if (!t || !t->director->tcp_ticks)
 		return false;
+	route_marks_follow(&s->marks, dp->maps.fd[XDP_MAP_ROUTE_MARKS], neighbours_route_changes(dp->neighbours), now_ms);
 	server_routes_work(dp, heard);
 	if (now_ms - s->swept_ms < WORK_MS)
 		return false;

@@ -4,6 +4,7 @@
 /* The driver's part of the director: pools, the egress filter and expiry. */
 #include "dataplane/dataplane.h"
 #include "dataplane/kernel/apply/old_sources.h"
+#include "dataplane/kernel/apply/route_marks.h"
 #include "dataplane/kernel/apply/server_routes.h"
 #include "dataplane/kernel/apply/survival.h"
 #include "dataplane/kernel/apply/tickles.h"
@@ -15,6 +16,7 @@ struct servers {
 	uint64_t digests[LB_POOLS_MAX];        /* of each pool as it was last written */
 	uint64_t lingering[LB_POOLS_MAX / 64]; /* pools of services that have gone over to tasks */
 	struct server_routes routes;
+	struct route_marks marks;
 	struct old_sources old_sources;
 	struct tickles tickles;
 	struct survival survival;
