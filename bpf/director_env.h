@@ -63,7 +63,6 @@ lb_global int fl_listens(LB_ENV_HOOK *hook, const struct lb_addr6 *addr6, uint32
 
 FL_ACCESSOR(struct lb_pool, lb_env_pool, fl_pools)
 FL_ACCESSOR(struct lb_server, lb_env_server, fl_servers)
-FL_ACCESSOR(uint64_t, lb_env_server_load, fl_server_loads)
 FL_ACCESSOR(uint64_t, lb_env_tags, fl_tags)
 FL_ACCESSOR(struct lb_conn, lb_env_conn, fl_conns)
 FL_ACCESSOR(struct lb_task_counters, lb_env_server_counters, fl_server_stats)
@@ -95,6 +94,17 @@ lb_inline struct lb_director *lb_env_director(struct lb_env *env)
 {
 	(void)env;
 	return FL_LOOKUP(fl_director, 0);
+}
+lb_inline struct lb_director_state *lb_env_state(struct lb_env *env)
+{
+	(void)env;
+	return FL_LOOKUP(fl_director_state, 0);
+}
+lb_inline uint64_t *lb_env_server_load(struct lb_env *env, uint32_t id)
+{
+	const struct lb_director *director = lb_env_director(env);
+
+	return director ? FL_LOOKUP(fl_server_loads, lb_load_place(director, id)) : (uint64_t *)0;
 }
 lb_inline uint32_t lb_env_cell(struct lb_env *env, uint32_t index)
 {

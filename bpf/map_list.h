@@ -139,6 +139,7 @@ struct fl_encryption_status {
 	X(CONNS, fl_conns, TABLE, uint32_t, struct lb_conn, FL_CONN_ENTRIES, GROWS(CONNS, FLOWS), LARGE_AWAKE) \
 	X(SERVER_LOADS, fl_server_loads, TABLE, uint32_t, uint64_t, LB_SERVERS_MAX, RENEWED(CONNS, FLOWS), ALWAYS) \
 	X(DIRECTOR, fl_director, TABLE, uint32_t, struct lb_director, 1, RENEWED(CONNS, BYTES), ALWAYS) \
+	X(DIRECTOR_STATE, fl_director_state, TABLE, uint32_t, struct lb_director_state, 1, KEPT, ALWAYS) \
 	X(SERVER_STATS, fl_server_stats, PER_CPU, uint32_t, struct lb_task_counters, LB_SERVERS_MAX, \
 	  GROWS(SERVERS, COUNTERS), NEVER) \
 	X(SERVER_OUTCOMES, fl_server_outcomes, PER_CPU, uint32_t, struct lb_outcome_counters, LB_SERVERS_MAX, \

@@ -92,18 +92,21 @@ static bool copy_director(struct lb_director_tables *t)
 	if (!live.director)
 		return true;
 	t->director = copy_of(live.director, sizeof(*live.director));
+	t->state = live.state ? copy_of(live.state, sizeof(*live.state)) : calloc(1, sizeof(*live.state));
 	t->pools = copy_of(live.pools, LB_POOLS_MAX * sizeof(*live.pools));
 	t->servers = copy_of(live.servers, LB_SERVERS_MAX * sizeof(*live.servers));
 	t->loads = copy_of(live.loads, LB_SERVERS_MAX * sizeof(*live.loads));
 	t->tags = copy_of(live.tags, live.groups * sizeof(*live.tags));
 	t->conns = copy_of_groups(t, live.conns, sizeof(*live.conns));
 	t->ipv6.conns = live.ipv6.conns ? copy_of_groups(t, live.ipv6.conns, sizeof(*live.ipv6.conns)) : NULL;
-	return t->director && t->pools && t->servers && t->loads && t->tags && t->conns && !t->ipv6.conns == !live.ipv6.conns;
+	return t->director && t->state && t->pools && t->servers && t->loads && t->tags && t->conns &&
+	       !t->ipv6.conns == !live.ipv6.conns;
 }
 
 static void free_director(struct lb_director_tables *t)
 {
 	free(t->director);
+	free(t->state);
 	free(t->pools);
 	free(t->servers);
 	free(t->loads);

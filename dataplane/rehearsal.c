@@ -56,7 +56,7 @@ static void copy_director(struct lb_director_tables *copy, const struct lb_direc
 		if (live->servers[id].state == LB_SERVER_FREE)
 			continue;
 		copy_words(&copy->servers[id], &live->servers[id], sizeof(*copy->servers));
-		copy->loads[id] = lb_read_once(&live->loads[id]);
+		*lb_director_load(copy, id) = lb_read_once(lb_director_load(live, id));
 	}
 }
 

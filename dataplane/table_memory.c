@@ -29,6 +29,7 @@ void *table_memory_take(struct table_memory *m, size_t count, size_t size)
 static void lay_out_director(struct lb_director_tables *d, struct table_memory *m)
 {
 	TAKE(d->director, 1);
+	TAKE(d->state, 1);
 	TAKE(d->pools, LB_POOLS_MAX);
 	TAKE(d->cells, d->cell_count);
 	TAKE(d->servers, LB_SERVERS_MAX);

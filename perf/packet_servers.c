@@ -260,7 +260,7 @@ static int tally(struct packet_bed *bed, const struct packet_case *c, struct tal
 {
 	t->flows = 0;
 	for (uint32_t id = 0; id < LB_SERVERS_MAX; id++)
-		t->flows += (uint32_t)bed->director.tables.director.loads[id];
+		t->flows += (uint32_t)*lb_director_load(&bed->director.tables.director, id);
 	bed->counts_ipv6 = packet_is_ipv6(c);
 	return packet_bed_reasons(bed, t->reasons);
 }

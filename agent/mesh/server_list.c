@@ -125,7 +125,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	const struct ip_address real = row->real;
 	const struct names_backend *known =
 	    row->entry.state == LB_SERVER_REMOVED ? NULL : names_server_of(names, pool->service, real, port);
-	const uint64_t load = lb_read_once(&t->loads[row->id]);
+	const uint64_t load = lb_read_once(lb_director_load(t, row->id));
 	/* A close may be counted before its open, and then borrows from the upper half. */
 	const int32_t active = (int32_t)load, inactive = (int32_t)((load - (uint64_t)(int64_t)active) >> 32);
 

@@ -86,16 +86,15 @@ lb_global int fl_skb_to_server_client6(struct __sk_buff *skb, uint32_t routed)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
-	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 
-	if (!director || !config || !fl_direct6_rewrite(skb) || (p6->front.length && !fl_skb_put_front(skb)))
+	if (!config || !fl_direct6_rewrite(skb) || (p6->front.length && !fl_skb_put_front(skb)))
 		return TC_ACT_SHOT;
 	if (!(s->d.flow.conn.word & LB_CONN_CLIENT6))
 		return fl_skb_to_server_client(skb);
 	if (routed)
 		return fl_direct_returns_by_kernel(s) ? fl_skb_arrive_by_uplink(skb, config) : fl_direct_redirect6(skb);
-	if (lb_is_machines_address(director, (uint32_t)(s->d.flow.conn.to_addrs >> 32)))
+	if (lb_is_machines_address(FL_LOOKUP(fl_director_state, 0), (uint32_t)(s->d.flow.conn.to_addrs >> 32)))
 		return fl_skb_to_loopback(skb);
 	return fl_skb_to_client6(skb);
 }

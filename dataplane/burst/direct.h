@@ -8,15 +8,15 @@
 #include "lbtables/packet/lb_reorder.h"
 
 /* The hash of a plain packet's flow. Any other frame gives some number. */
-static inline uint64_t guess_hash(const struct lb_director *director, const uint8_t *data)
+static inline uint64_t guess_hash(const struct lb_director_tables *t, const uint8_t *data)
 {
 	struct lb_conn key = {.addrs = ((const struct lb_u64 *)(data + LB_AT_IP + LB_IP_SADDR))->v,
 			      .ports = lb_load32(data + LB_AT_L4),
 			      .word = LB_CONN_LIVE | (data[LB_AT_IP + LB_IP_PROTO] == LB_PROTO_UDP ? LB_CONN_UDP : 0)};
 
-	if (lb_server_filter_has(director, lb_server_filter_bit(&key)))
+	if (lb_may_be_from_server(t->director, t->state, &key))
 		key.word |= LB_CONN_REPLY;
-	return lb_conn_hash(director, &key);
+	return lb_conn_hash(t->director, &key);
 }
 
 /*
@@ -28,7 +28,7 @@ enum { HOME_AHEAD = 12, AWAY_AHEAD = 5 };
 static inline uint64_t prefetch_home(const struct lb_director_tables *t, BURST_FRAME *m)
 {
 	const struct lb_frame frame = burst_frame_of(m);
-	const uint64_t hash = frame.end - frame.data >= LB_AT_L4 + 4 ? guess_hash(t->director, frame.data) : 0;
+	const uint64_t hash = frame.end - frame.data >= LB_AT_L4 + 4 ? guess_hash(t, frame.data) : 0;
 	const uint32_t group = lb_conn_group(t->director, hash, 0);
 
 	__builtin_prefetch(&t->conns[group * LB_CONN_WAYS + lb_conn_home(hash)]);

@@ -212,8 +212,10 @@ static int start(struct dataplane *dp, const struct dp_options *o, struct error 
 		err = programs_load(dp, o, error);
 	if (!err)
 		err = open_tables(dp, error);
-	if (!err)
+	if (!err) {
+		servers_adopt(dp);
 		err = programs_begin(dp, o, error);
+	}
 	if (!err)
 		err = ipsec_open(dp, error);
 	if (!err)

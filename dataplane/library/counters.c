@@ -111,7 +111,8 @@ static int32_t correction_of(struct fairlead *lb, uint32_t id)
 static int count_server(struct fairlead *lb, const struct lb_director_tables *t, uint32_t id, struct fairlead_counters *to)
 {
 	const int32_t correction = t->servers[id].state == LB_SERVER_DRAIN ? correction_of(lb, id) : 0;
-	const int32_t active = (int32_t)lb_read_once(&t->loads[id]) + correction; /* a close may be counted before its open */
+	const int32_t active =
+	    (int32_t)lb_read_once(lb_director_load(t, id)) + correction; /* a close may be counted before its open */
 	struct lb_task_counters c;
 	const int err = lb->view_ops->server(lb->view, id, &c);
 

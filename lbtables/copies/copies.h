@@ -94,7 +94,4 @@ uint32_t copies_origin(struct copies *c, uint64_t id);
 /* Before and after a peer sends all its flows. Those that came from it and that it no longer has are removed. */
 void copies_doubt(struct copies *c, uint32_t origin);
 void copies_purge(struct copies *c, uint32_t origin);
-
-/* The node's own sockets get their replies at this address, also at a standby and just after a takeover (lb_may_be_reply). */
-void copies_spare_address(struct lb_director *director, const struct in6_addr *address);
 #endif

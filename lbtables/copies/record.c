@@ -16,16 +16,6 @@ static bool is_ipv6(const struct in6_addr *address)
 	return !IN6_IS_ADDR_V4MAPPED(address);
 }
 
-static uint32_t name_of(const struct lb_director *director, const struct in6_addr *address)
-{
-	return is_ipv6(address) ? lb_conn_name(director, address6_pack(address)) : address->s6_addr32[3];
-}
-
-void copies_spare_address(struct lb_director *director, const struct in6_addr *address)
-{
-	lb_server_filter_add(director, lb_server_filter_bit(&(struct lb_conn){.addrs = name_of(director, address)}));
-}
-
 static struct entry handshake_of(const struct entry *e)
 {
 	struct entry key = entry_opposite(e);
@@ -214,7 +204,7 @@ static enum copy_result find_server(struct copies *c, const struct copy *copy, b
 	struct lb_director_tables *t = &c->tables->director;
 	const uint64_t epoch = copy->is_local ? t->director->next_server + 1ULL : 0; /* a new entry may fit better */
 	const uint64_t hash = lb_flow_hash_words(t->director->secret, copy->service + copy->server_port_be,
-						 epoch << 32 | name_of(t->director, &copy->server));
+						 epoch << 32 | director_name_of(t->director, &copy->server));
 	uint16_t *first = &c->server_ids[hash % (4 * LB_SERVERS_MAX - CACHE_PROBES)], *slot = first;
 	uint32_t pool;
 
@@ -251,7 +241,7 @@ bool copy_decode_key(const struct copies *c, const struct copy *copy, uint32_t a
 	const uint32_t frontend_be = ipv6 ? address6_handle(c->tables, &copy->ends.frontend) : copy->ends.frontend.s6_addr32[3];
 
 	*e = (struct entry){
-	    .conn = {.addrs = (uint64_t)frontend_be << 32 | name_of(c->tables->director.director, &copy->ends.client),
+	    .conn = {.addrs = (uint64_t)frontend_be << 32 | director_name_of(c->tables->director.director, &copy->ends.client),
 		     .ports = copy->ports,
 		     .to_ports = copy->to_ports,
 		     .word = (uint64_t)(then_ns >> LB_TICK_SHIFT) << 32 | LB_CONN_LIVE | copy->flags}};
@@ -295,7 +285,7 @@ enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t
 		e->conn.to_addrs = e->conn.addrs;
 		e->conn.to_ports = e->conn.ports;
 	} else {
-		e->conn.to_addrs = (uint64_t)server->addr_be << 32 | name_of(t->director, &copy->ends.source);
+		e->conn.to_addrs = (uint64_t)server->addr_be << 32 | director_name_of(t->director, &copy->ends.source);
 		if (lb_server_is_ipv6(server))
 			e->whole.source = address6_pack(&copy->ends.source);
 		if (server->forward == LB_FORWARD_LOCAL && keeps_client(copy))

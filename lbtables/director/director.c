@@ -7,6 +7,7 @@
 #include <sys/random.h>
 
 #include "lbtables/director/lb_conn6.h"
+#include "lbtables/director/lb_filter.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/rules/ring.h"
 #include "lbtables/write/address6.h"
@@ -74,8 +75,11 @@ int director_set_config(struct lb_director_tables *t, const struct director_conf
 {
 	struct lb_director *d = t->director, next = {0};
 
-	if (!d->tcp_ticks && getrandom(d->secret, sizeof(d->secret), 0) != sizeof(d->secret))
-		return -errno;
+	if (!d->tcp_ticks) {
+		if (getrandom(d->secret, sizeof(d->secret), 0) != sizeof(d->secret))
+			return -errno;
+		d->load_shift = LB_LINE_SHIFT;
+	}
 	STORE(d->group_mask, t->groups - 1);
 	STORE(d->mac, lb_load_mac(c->mac));
 	STORE(d->udp_ticks, ticks_of(c->udp_timeout_s ? c->udp_timeout_s : DIRECTOR_UDP_TIMEOUT_S));
@@ -213,7 +217,7 @@ static int plan_ids(const struct lb_director_tables *t, struct plan *plan)
 			if (looked++ == LB_SERVERS_MAX)
 				return -EMFILE;
 			next = (next + 1) % LB_SERVERS_MAX;
-			if (next && t->servers[next].state == LB_SERVER_FREE && !lb_read_once(&t->loads[next]))
+			if (next && t->servers[next].state == LB_SERVER_FREE && !lb_read_once(lb_director_load(t, next)))
 				plan->id[i] = (uint16_t)next;
 		}
 	}
@@ -338,6 +342,7 @@ static void write_identity(struct lb_director_tables *t, uint32_t id, uint32_t p
 		entry->addr6 = address6_pack(&s->address6);
 		entry->addr_be = lb_conn_name(t->director, entry->addr6);
 	}
+	lb_filter_add(t->state->server_addresses, lb_filter_bit_of_address(entry->addr_be));
 	t->director->next_server = id;
 }
 
@@ -348,7 +353,7 @@ uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const
 
 		if (t->server_count && id >= t->server_count)
 			break;
-		if (id && t->servers[id].state == LB_SERVER_FREE && !lb_read_once(&t->loads[id])) {
+		if (id && t->servers[id].state == LB_SERVER_FREE && !lb_read_once(lb_director_load(t, id))) {
 			write_identity(t, id, pool, server);
 			STORE(t->servers[id].state, LB_SERVER_REMOVED);
 			return id;
@@ -414,7 +419,8 @@ static uint32_t follow_position(const struct lb_director_tables *t, const struct
 static void write_cursor(struct lb_director_tables *t, const struct plan *plan, uint32_t scheduler)
 {
 	struct lb_pool *pool = &t->pools[plan->pool];
-	const uint64_t cursor = lb_read_once(&pool->cursor);
+	uint64_t *stored = &t->state->cursors[lb_cursor_place(plan->pool)];
+	const uint64_t cursor = lb_read_once(stored);
 	uint32_t step = 0, heaviest = 0, top, level = (uint32_t)(cursor >> 32);
 
 	for (uint32_t i = 0; scheduler == BALANCING_WRR && i < plan->count; i++) {
@@ -427,7 +433,7 @@ static void write_cursor(struct lb_director_tables *t, const struct plan *plan, 
 	level = level > top ? top : level;
 	STORE(pool->step, (uint16_t)step);
 	STORE(pool->top, (uint16_t)top);
-	STORE(pool->cursor, step ? (uint64_t)(level ? level : 1) << 32 : follow_position(t, plan, (uint32_t)cursor));
+	STORE(*stored, step ? (uint64_t)(level ? level : 1) << 32 : follow_position(t, plan, (uint32_t)cursor));
 }
 
 static void write_cells(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service)
@@ -586,7 +592,7 @@ void director_keep(struct lb_director_tables *t, const uint64_t *keep)
 		pool->digest = 0;
 		STORE(pool->members, 0);
 		STORE(pool->ring, 0);
-		STORE(pool->cursor, 0);
+		STORE(t->state->cursors[lb_cursor_place(id)], 0);
 		STORE(pool->affinity_ticks, 0);
 	}
 	for (struct lb_server *s = t->servers; s < t->servers + LB_SERVERS_MAX; s++)

@@ -112,6 +112,11 @@ void director_set_route(struct lb_server *server, const struct director_route *r
 /* Before that, for an IPv6 server that has a route. */
 void director_set_route6(struct lb_server6 *server, const struct in6_addr *gateway, const struct in6_addr *source);
 
+/* The node's own sockets get their replies at these addresses, also at a standby and just after a takeover (lb_may_be_reply). */
+void director_filter_machine(struct lb_director_tables *t, const struct in6_addr *addresses, uint32_t count);
+/* Makes the filter of the servers' addresses anew. */
+void director_filter_servers(struct lb_director_tables *t);
+
 /* Removes expired entries of these groups, and keeps the bindings of open flows alive. */
 void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t count, uint64_t now_ns);
 /* Frees removed servers without flows, and pools without servers. */

@@ -2,11 +2,18 @@
 #ifndef FL_LBTABLES_DIRECTOR_ENDS_H
 #define FL_LBTABLES_DIRECTOR_ENDS_H
 /* The addresses of servers and flows in either family, for views. An IPv4 address is IPv4-mapped. */
+#include "lbtables/director/lb_conn6.h"
 #include "lbtables/write/address6.h"
 
 static inline struct in6_addr director_mapped(uint32_t addr_be)
 {
 	return address6_unpack((struct lb_addr6){{0, (uint64_t)addr_be << 32 | LB_BE32(0xffffU)}});
+}
+
+/* As an entry has it. */
+static inline uint32_t director_name_of(const struct lb_director *director, const struct in6_addr *address)
+{
+	return IN6_IS_ADDR_V4MAPPED(address) ? address->s6_addr32[3] : lb_conn_name(director, address6_pack(address));
 }
 
 static inline struct in6_addr director_server_address(const struct lb_server *server)

@@ -19,6 +19,7 @@
  */
 #include "lbtables/director/lb_conn6.h"
 #include "lbtables/director/lb_conn_life.h"
+#include "lbtables/director/lb_filter.h"
 #include "lbtables/director/lb_outcome_server.h"
 #include "lbtables/frontend/lb_settings.h"
 #include "lbtables/packet/lb_hash.h"
@@ -42,27 +43,6 @@ lb_inline uint64_t lb_swap_addrs(uint64_t addrs)
 lb_inline uint32_t lb_swap_ports(uint32_t ports)
 {
 	return ports << 16 | ports >> 16;
-}
-
-/* The filter's bit for a reply's source. */
-lb_inline uint32_t lb_server_filter_bit(const struct lb_conn *reply)
-{
-	return (uint32_t)((((uint64_t)(uint32_t)reply->addrs << 16 | (uint16_t)reply->ports) * 0x9e3779b97f4a7c15ULL) >> 48);
-}
-/* For a UDP port of a service whose servers may reply. No server has a pool's number as its address. */
-lb_inline uint32_t lb_server_filter_bit_of_replies(uint32_t pool, const struct lb_conn *request)
-{
-	return lb_server_filter_bit(&(struct lb_conn){.addrs = pool, .ports = request->ports >> 16});
-}
-lb_inline bool lb_server_filter_has(const struct lb_director *director, uint32_t bit)
-{
-	return lb_read_once(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS]) >> (bit % 64) & 1;
-}
-
-lb_inline void lb_server_filter_add(struct lb_director *director, uint32_t bit)
-{
-	if (!lb_server_filter_has(director, bit))
-		__sync_fetch_and_or(&director->filter[bit / 64 % LB_SERVER_FILTER_WORDS], 1ULL << (bit % 64));
 }
 
 lb_inline uint64_t lb_conn_hash(const struct lb_director *director, const struct lb_conn *key)

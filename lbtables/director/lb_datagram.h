@@ -15,12 +15,16 @@
 
 enum { LB_IP_UNCUT_MAX = 68 }; /* RFC 791: no router fragments a packet of this length */
 
-/* Reserves IP IDs. Clients count theirs alike, so behind one source their fragments could mix (RFC 6864 section 4.3). */
-lb_inline uint16_t lb_datagram_id(struct lb_env *env, uint32_t count)
+/*
+ * Reserves IP IDs. Clients count theirs alike, so behind one source their fragments could mix (RFC 6864 section 4.3). IDs need
+ * differ only between the same two addresses, so CPUs that send to different servers seldom share a counter.
+ */
+lb_inline uint16_t lb_datagram_id(struct lb_env *env, const struct lb_conn *request, uint32_t count)
 {
-	struct lb_pool *none = lb_env_pool(env, 0);
+	const uint32_t counter = (uint32_t)(request->to_addrs * 0x9e3779b97f4a7c15ULL >> 56) % LB_IP_ID_COUNTERS;
+	struct lb_director_state *state = lb_env_state(env);
 
-	return none ? lb_swap16((uint16_t)__sync_fetch_and_add(&none->cursor, count)) : 0;
+	return state ? lb_swap16((uint16_t)__sync_fetch_and_add(&state->ip_ids[counter << LB_LINE_SHIFT], count)) : 0;
 }
 
 /* In a fragment's note, in place of its flow's kind. */
@@ -76,7 +80,7 @@ lb_cold int lb_direct_note_fragment(struct lb_env *env, struct lb_directed *d)
 	if (d->flow.conn.word & LB_CONN_REPLY) {
 		d->id_be = lb_fragment_client(&d->flow.conn);
 	} else if (lb_conn_has_lease(&d->flow.conn)) {
-		d->id_be = lb_datagram_id(env, 1);
+		d->id_be = lb_datagram_id(env, &d->flow.conn, 1);
 		if (!lb_direct_fragment_get(env, d, &fragment) && fragment.backend == d->flow.conn.ports &&
 		    lb_fragment_is_fresh(env, &fragment))
 			d->id_be = fragment.port_be; /* a duplicate, or tc's turn after XDP's */

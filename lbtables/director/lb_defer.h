@@ -96,10 +96,11 @@ lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *
 }
 
 /* Does the packet with the key in d->flow come from a server's port, and go to none of the machine's own addresses? */
-lb_inline bool lb_may_be_reply(const struct lb_director *director, const struct lb_directed *d, uint32_t destination_be)
+lb_inline bool lb_may_be_reply(struct lb_env *env, const struct lb_director *director, const struct lb_directed *d,
+			       uint32_t destination_be)
 {
-	return lb_server_filter_has(director, lb_server_filter_bit(&d->flow.conn)) &&
-	       !lb_is_machines_address(director, destination_be);
+	return lb_may_be_from_server(director, lb_env_state(env), &d->flow.conn) &&
+	       !lb_is_machines_address(lb_env_state(env), destination_be);
 }
 
 /* Is the flow with this word one that the holder directs? */
@@ -119,7 +120,7 @@ lb_cold int lb_is_known_reply_for_holder(struct lb_env *env, const struct lb_dir
 		return 0;
 	if (!((d->flow.conn.addrs ^ d->flow.conn.to_addrs) >> 32))
 		return 0;
-	return !lb_is_machines_address(director, (uint32_t)(d->flow.conn.addrs >> 32));
+	return !lb_is_machines_address(lb_env_state(env), (uint32_t)(d->flow.conn.addrs >> 32));
 }
 
 /* For a packet to a frontend's address that has no flow. The kernel itself routes those to a floating address. */
@@ -131,7 +132,7 @@ lb_cold int lb_is_unknown_reply_for_holder(struct lb_env *env, const struct lb_d
 
 	if (!director || LB_ENV_HAIRPIN(env) || !lb_defers(director, LB_DEFERS_TO_HOLDER, is_ipv6))
 		return 0;
-	if (!lb_may_be_reply(director, d, destination_be))
+	if (!lb_may_be_reply(env, director, d, destination_be))
 		return 0;
 	index = lb_port_index((uint16_t)(d->flow.conn.ports >> 16), d->flow.conn.word & LB_CONN_UDP);
 	return !lb_port_read(env, index, (uint32_t)(d->flow.conn.addrs >> 32)).ring;

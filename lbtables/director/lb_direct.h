@@ -257,7 +257,7 @@ lb_cold int lb_direct_stray(struct lb_env *env, struct lb_directed *d, uint32_t 
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 
-	if (!director || !lb_has_just_taken_over(env, director) || !lb_may_be_reply(director, d, destination_be))
+	if (!director || !lb_has_just_taken_over(env, director) || !lb_may_be_reply(env, director, d, destination_be))
 		return LB_DIRECT_SKIP;
 	return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 }

@@ -10,6 +10,7 @@
 struct lb_env;
 
 lb_inline struct lb_director *lb_env_director(struct lb_env *env); /* NULL: the node has no servers */
+lb_inline struct lb_director_state *lb_env_state(struct lb_env *env);
 lb_inline struct lb_pool *lb_env_pool(struct lb_env *env, uint32_t id);
 lb_inline uint32_t lb_env_cell(struct lb_env *env, uint32_t index);
 lb_inline struct lb_server *lb_env_server(struct lb_env *env, uint32_t id);

@@ -11,6 +11,10 @@ lb_inline struct lb_director *lb_env_director(struct lb_env *env)
 {
 	return LB_ENV_DIRECTOR(env)->director;
 }
+lb_inline struct lb_director_state *lb_env_state(struct lb_env *env)
+{
+	return LB_ENV_DIRECTOR(env)->state;
+}
 lb_inline struct lb_pool *lb_env_pool(struct lb_env *env, uint32_t id)
 {
 	return id < LB_POOLS_MAX ? &LB_ENV_DIRECTOR(env)->pools[id] : NULL;
@@ -25,7 +29,7 @@ lb_inline struct lb_server *lb_env_server(struct lb_env *env, uint32_t id)
 }
 lb_inline uint64_t *lb_env_server_load(struct lb_env *env, uint32_t id)
 {
-	return id < LB_SERVERS_MAX ? &LB_ENV_DIRECTOR(env)->loads[id] : NULL;
+	return id < LB_SERVERS_MAX ? lb_director_load(LB_ENV_DIRECTOR(env), id) : NULL;
 }
 lb_inline uint64_t *lb_env_tags(struct lb_env *env, uint32_t group)
 {

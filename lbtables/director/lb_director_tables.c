@@ -31,13 +31,14 @@ int lb_director_tables_alloc(struct lb_director_tables *t)
 	t->cell_count = t->cell_count ? t->cell_count : LB_CELLS_DEFAULT;
 	t->groups = t->groups ? t->groups : LB_CONN_GROUPS_DEFAULT;
 	t->director = calloc(1, sizeof(*t->director));
+	t->state = alloc_lines(1, sizeof(*t->state));
 	t->pools = calloc(LB_POOLS_MAX, sizeof(*t->pools));
 	t->cells = calloc(t->cell_count, sizeof(*t->cells));
 	t->servers = calloc(LB_SERVERS_MAX, sizeof(*t->servers));
 	t->loads = calloc(LB_SERVERS_MAX, sizeof(*t->loads));
 	t->tags = calloc(t->groups, sizeof(*t->tags));
 	t->conns = alloc_lines(t->groups, LB_CONN_WAYS * sizeof(*t->conns));
-	if (t->director && t->pools && t->cells && t->servers && t->loads && t->tags && t->conns)
+	if (t->director && t->state && t->pools && t->cells && t->servers && t->loads && t->tags && t->conns)
 		return 0;
 	lb_director_tables_free(t);
 	return -ENOMEM;
@@ -60,6 +61,7 @@ void lb_director_tables_free(struct lb_director_tables *t)
 	free(t->ipv6.servers);
 	free_lines(t->ipv6.conns);
 	free(t->director);
+	free_lines(t->state);
 	free(t->pools);
 	free(t->cells);
 	free(t->servers);

@@ -9,6 +9,7 @@
  *
  * With IPv6, pools, servers and conns each have a second table with the same indexes.
  */
+#include "lbtables/director/lb_port_share_types.h"
 #include "lbtables/lb_types6.h"
 
 enum {
@@ -22,6 +23,9 @@ enum {
 	LB_CONN_GROUPS_MAX = 1 << 23,
 	LB_SERVER_FILTER_WORDS = 1024,
 	LB_SOURCE_PORT_FIRST = 1024,
+	LB_PORT_PROBES = 128, /* for a new flow's source port */
+	LB_LINE_SHIFT = 3,    /* a cache line has 2^3 words */
+	LB_IP_ID_COUNTERS = 64,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
 	LB_GUE_LEN = 20 + 8 + 4, /* to an IPv6 server both are LB_IP6_GROWTH longer */
@@ -69,12 +73,37 @@ struct lb_director {
 	uint32_t next_server; /* the writer's: ids are used in turn, so that a free one rests */
 	/* The dpdk driver's: every server lies behind the uplink and takes packets of this length. 0: not so. */
 	uint32_t steer_mtu;
-	uint16_t routing; /* LB_ROUTING_* */
-	uint16_t awaits;  /* enum lb_awaits */
-	/* A bit for the address and port of each server whose replies are translated. One for port 0 of each own address,
-	 * and one for each UDP port of a service that has had replies at a peer. */
+	uint16_t routing;   /* LB_ROUTING_* */
+	uint8_t awaits;     /* enum lb_awaits */
+	uint8_t load_shift; /* for lb_load_place: LB_LINE_SHIFT, or 0 in tables that an earlier release has made */
+	/* A bit for each address and port whose replies have been translated, and one for each UDP port of a service that has had
+	 * replies at a peer. None is ever cleared (lb_filter.h). */
 	uint64_t filter[LB_SERVER_FILTER_WORDS];
 };
+
+/* One entry, which stays when the flow table grows. Parts that packets write share no cache line with those that they only read. */
+struct lb_director_state {
+	uint64_t server_addresses[LB_SERVER_FILTER_WORDS]; /* lb_filter.h */
+	uint64_t machine_addresses[LB_SERVER_FILTER_WORDS];
+	/* At lb_cursor_place: the least weight of a pool's round << 32 | the position of its next member. */
+	uint64_t cursors[LB_POOLS_MAX];
+	uint64_t ip_ids[LB_IP_ID_COUNTERS << LB_LINE_SHIFT]; /* lb_datagram.h */
+	struct lb_port_loans loans;
+};
+
+/* Where a word lies in an array of count, so that neighbouring ids get different cache lines. */
+lb_inline uint32_t lb_spread(uint32_t id, uint32_t count, uint32_t shift)
+{
+	return ((id << shift) + (id << shift) / count) % count;
+}
+lb_inline uint32_t lb_cursor_place(uint32_t pool)
+{
+	return lb_spread(pool, LB_POOLS_MAX, LB_LINE_SHIFT);
+}
+lb_inline uint32_t lb_load_place(const struct lb_director *director, uint32_t server)
+{
+	return lb_spread(server, LB_SERVERS_MAX, director->load_shift);
+}
 
 enum lb_pool_scheduler {
 	LB_POOL_HASH, /* mh, sh */
@@ -107,7 +136,8 @@ enum {
 	LB_POOL_PER_DATAGRAM = 1 << 5,
 	LB_POOL_NO_HAIRPIN = 1 << 6,
 };
-enum { LB_POOL_BY_ARP = 1 << 7 }; /* the nodes announce each of its addresses so */
+enum { LB_POOL_NO_REPLY = LB_POOL_ONE_REPLY | LB_POOL_MANY_REPLIES }; /* both at once */
+enum { LB_POOL_BY_ARP = 1 << 7 };                                     /* the nodes announce each of its addresses so */
 /*
  * Nodes that use the same sources divide their ports, so that no two give out the same.
  * The options' top byte has this node's share.
@@ -116,13 +146,11 @@ enum { LB_POOL_SHARE_SHIFT = 8, LB_POOL_LAST_SHARE_SHIFT = 12, LB_POOL_SHARES_MA
 
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
 struct lb_pool {
-	uint64_t members; /* in the order of IPVS's list: the last configured server comes first */
-	uint64_t ring;    /* empty unless the scheduler hashes */
-	/* Written by the data plane: the least weight of this round << 32 | position of the next member.
-	 * In pool 0: the next IP ID (lb_datagram.h). */
-	uint64_t cursor;
-	uint64_t name;   /* hash of the service's name; 0: the entry is free */
-	uint64_t digest; /* the writer's: of the input of members and ring */
+	uint64_t members;  /* in the order of IPVS's list: the last configured server comes first */
+	uint64_t ring;     /* empty unless the scheduler hashes */
+	uint64_t reserved; /* the programs of earlier releases write it */
+	uint64_t name;     /* hash of the service's name; 0: the entry is free */
+	uint64_t digest;   /* the writer's: of the input of members and ring */
 	uint32_t affinity_ticks;
 	uint16_t top, step; /* wrr: the first round's least weight, and the distance between rounds. rr: 0 */
 	uint8_t scheduler;  /* enum lb_pool_scheduler */
@@ -195,6 +223,7 @@ struct lb_server {
 	union {
 		uint32_t path_mtu_at;
 		uint32_t refusal; /* without a tunnel: port << 16 | tick, of the last ICMP error for a datagram to it */
+		uint32_t free_s;  /* the sweep's, in a free entry that still has its address */
 	};
 	struct lb_addr6 addr6; /* zeros: an IPv4 server */
 };

@@ -73,14 +73,17 @@ lb_inline void lb_open_bind(struct lb_env *env, struct lb_lookup *binding, uint3
 }
 
 /* For the ring. It is the same on every node, so it takes no name of an IPv6 address. */
-lb_inline uint64_t lb_open_hash(struct lb_env *env, const struct lb_config *config, struct lb_pool *pool,
+lb_inline uint64_t lb_open_hash(struct lb_env *env, const struct lb_config *config, const struct lb_pool *pool, uint32_t pool_id,
 				const struct lb_conn *flow, uint32_t scheduler)
 {
 	const uint32_t prefix = scheduler == LB_POOL_HASH ? LB_ONCE(pool->prefix) : 0;
 	const struct lb_directed6 *d6 = lb_conn_client6(env);
 
-	if ((flow->word & LB_CONN_UDP) && scheduler == LB_POOL_HASH && (LB_PEEK(pool->options) & LB_POOL_PER_DATAGRAM))
-		return __sync_fetch_and_add(&pool->cursor, 1) * 0x9e3779b97f4a7c15ULL;
+	if ((flow->word & LB_CONN_UDP) && scheduler == LB_POOL_HASH && (LB_PEEK(pool->options) & LB_POOL_PER_DATAGRAM)) {
+		uint64_t *cursor = lb_pool_cursor(env, pool_id);
+
+		return cursor ? __sync_fetch_and_add(cursor, 1) * 0x9e3779b97f4a7c15ULL : 0;
+	}
 	if (d6 && !prefix)
 		return d6->hash;
 	if (d6)
@@ -110,7 +113,8 @@ lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_conn *flow, struct
 	}
 	if (pick->server || (adopts && scheduler != LB_POOL_HASH && scheduler != LB_POOL_FO))
 		return pick->server;
-	if (lb_pool_schedule(env, pick, lb_open_hash(env, config, pool, flow, scheduler)) && (flow->word & LB_CONN_BOUND))
+	if (lb_pool_schedule(env, pick, lb_open_hash(env, config, pool, pick->pool, flow, scheduler)) &&
+	    (flow->word & LB_CONN_BOUND))
 		lb_open_bind(env, binding, pick->server, now);
 	return pick->server;
 }

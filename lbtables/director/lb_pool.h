@@ -97,10 +97,17 @@ lb_cold uint32_t lb_pool_scan(struct lb_env *env, struct lb_pick *pick, uint64_t
 	return pick->server;
 }
 
-/* wrr gives a connection to each member of at least the round's weight, in rounds of falling weight. */
-lb_inline void lb_pool_turn(struct lb_env *env, struct lb_pick *pick, struct lb_pool *pool)
+lb_inline uint64_t *lb_pool_cursor(struct lb_env *env, uint32_t pool_id)
 {
-	const uint64_t members = lb_read_once(&pool->members), cursor = lb_read_once(&pool->cursor);
+	struct lb_director_state *state = lb_env_state(env);
+
+	return state ? &state->cursors[lb_cursor_place(pool_id)] : (uint64_t *)0;
+}
+
+/* wrr gives a connection to each member of at least the round's weight, in rounds of falling weight. */
+lb_inline void lb_pool_turn(struct lb_env *env, struct lb_pick *pick, const struct lb_pool *pool, uint64_t cursor)
+{
+	const uint64_t members = lb_read_once(&pool->members);
 	const uint32_t step = LB_ONCE(pool->step);
 
 	pick->server = 0;
@@ -120,12 +127,13 @@ lb_inline void lb_pool_turn(struct lb_env *env, struct lb_pick *pick, struct lb_
 lb_cold int lb_pool_take_turn(struct lb_env *env, struct lb_pick *pick)
 {
 	struct lb_pool *pool = env && pick ? lb_env_pool(env, pick->pool) : (struct lb_pool *)0;
+	uint64_t *cursor = pool ? lb_pool_cursor(env, pick->pool) : (uint64_t *)0;
 
-	if (!pool)
+	if (!pool || !cursor)
 		return 1;
-	lb_pool_turn(env, pick, pool);
+	lb_pool_turn(env, pick, pool, lb_read_once(cursor));
 	return !pick->server ||
-	       __sync_val_compare_and_swap(&pool->cursor, pick->load, (uint64_t)pick->level << 32 | pick->position) == pick->load;
+	       __sync_val_compare_and_swap(cursor, pick->load, (uint64_t)pick->level << 32 | pick->position) == pick->load;
 }
 
 lb_cold int lb_pool_draw(struct lb_env *env, struct lb_pick *pick, uint64_t ring, uint64_t hash)

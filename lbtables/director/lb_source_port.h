@@ -2,22 +2,17 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_SOURCE_PORT_H
 #define FL_LBTABLES_DIRECTOR_LB_SOURCE_PORT_H
 /* Finds a new flow's source port: a free one, or one whose flow has ended. */
+#include "lbtables/director/lb_port_share.h"
 #include "lbtables/director/lb_proxy.h"
 #include "lbtables/frontend/lb_client6.h"
 
 enum {
-	LB_PORT_PROBES = 64,
 	LB_PORT_PROBES_RESTED = 4,   /* after these, a port that was in use in this tick will do */
 	LB_PORT_PROBES_FREE = 8,     /* then that of a half-open or a reset connection */
 	LB_PORT_PROBES_STAMPED = 16, /* then one that costs the SYN its timestamp */
 	LB_PORT_PROBES_SCARCE = 32,  /* then that of a UDP flow that was never answered */
 	LB_PORT_FLOODED = 48,        /* after so many half-open or reset connections, the next one gives way at any age */
 };
-
-lb_inline bool lb_is_machines_address(const struct lb_director *director, uint32_t address_be)
-{
-	return lb_server_filter_has(director, lb_server_filter_bit(&(struct lb_conn){.addrs = address_be}));
-}
 
 /*
  * For a new flow to a local server. If the client has an address of the node, as a masqueraded container does, the replies would
@@ -33,7 +28,7 @@ lb_cold int lb_port_is_from_node(struct lb_env *env, const struct lb_directed *d
 	client_be = (uint32_t)d->flow.conn.addrs;
 	if (client_be == d->flow.conn.to_addrs >> 32) /* also if a former holder has relayed the packet */
 		return 1;
-	return LB_ENV_ROUTED(env) && lb_is_machines_address(director, client_be);
+	return LB_ENV_ROUTED(env) && lb_is_machines_address(lb_env_state(env), client_be);
 }
 
 /*
@@ -165,11 +160,12 @@ lb_inline int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_
 			count = director->shared_count;
 		}
 	}
-	if (masquerades && LB_PEEK(pool->options) >> LB_POOL_LAST_SHARE_SHIFT) {
-		const uint32_t options = LB_PEEK(pool->options);
+	if (masquerades) {
+		const struct lb_port_range share =
+		    lb_share_of(env, LB_PEEK(pool->options), flow->word & LB_CONN_UDP, probe, (struct lb_port_range){first, count});
 
-		count /= (options >> LB_POOL_LAST_SHARE_SHIFT) + 1;
-		first += (options >> LB_POOL_SHARE_SHIFT) % LB_POOL_SHARES_MAX * count;
+		first = share.first;
+		count = share.count;
 	}
 	if (!count)
 		return 0;

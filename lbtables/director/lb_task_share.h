@@ -47,6 +47,7 @@ lb_cold int lb_is_for_tasks(struct lb_env *env, struct lb_directed *d, uint32_t 
 	/* Only a packet that begins a flow is drawn. An ICMP error or a later TCP segment may belong to a task's flow. */
 	return is_icmp || lb_open_adopts(d) || !config || !pool ||
 	       lb_draws_task(env, d->ring,
-			     lb_open_hash(env, config, pool, &d->flow.conn, LB_PEEK(pool->prefix) ? LB_POOL_HASH : LB_POOL_TURN));
+			     lb_open_hash(env, config, pool, LB_PEEK(settings->pool), &d->flow.conn,
+					  LB_PEEK(pool->prefix) ? LB_POOL_HASH : LB_POOL_TURN));
 }
 #endif

@@ -5,6 +5,7 @@
 enum {
 	PATH_MTU_TICKS = 559, /* ten minutes: RFC 1191 section 6.3 */
 	DRAIN_TICKS = 280,    /* five minutes */
+	FREE_ADDRESS_S = 900, /* replies may come after a server's last client has gone */
 	/* lb_server.drained is 0, or the time in steps of two ticks from 1 on, or else this. */
 	DRAIN_OVER = 255,
 	DRAIN_STEPS = DRAIN_OVER - 1,
@@ -100,22 +101,39 @@ static void follow_drain(const struct lb_director_tables *t, struct lb_server *s
 		LB_SET(s->drained, (uint8_t)next);
 }
 
+/* Counts a second of a free entry. True: it has lost its address. */
+static bool forget_address(struct lb_server *s)
+{
+	if (!s->addr_be)
+		return false;
+	LB_SET(s->free_s, LB_ONCE(s->free_s) + 1);
+	if (LB_ONCE(s->free_s) < FREE_ADDRESS_S)
+		return false;
+	LB_SET(s->addr_be, 0);
+	return true;
+}
+
 void director_collect(struct lb_director_tables *t, uint64_t now_ns)
 {
 	const uint32_t now = (uint32_t)(now_ns >> LB_TICK_SHIFT);
 	const uint16_t took_over = LB_ONCE(t->director->took_over);
+	bool has_forgotten = false;
 
 	if (took_over && (uint16_t)(now + 1 - took_over) > LB_TICKS_COPY)
 		__sync_val_compare_and_swap(&t->director->took_over, took_over, 0);
 	for (struct lb_server *s = t->servers + 1; s < t->servers + LB_SERVERS_MAX; s++) {
-		if (s->state == LB_SERVER_FREE)
+		if (s->state == LB_SERVER_FREE) {
+			has_forgotten |= forget_address(s);
 			continue;
+		}
 		follow_drain(t, s, now);
 		if (LB_ONCE(s->path_mtu) && (int32_t)(now - lb_read_once32(&s->path_mtu_at)) >= PATH_MTU_TICKS)
 			LB_SET(s->path_mtu, 0);
 		if (s->forward < LB_FORWARD_DR && LB_ONCE(s->refusal) && (int16_t)(now - LB_ONCE(s->refusal)) > LB_TICKS_SETTLED)
 			LB_SET(s->refusal, 0);
 	}
+	if (has_forgotten)
+		director_filter_servers(t);
 	director_free_unused(t);
 }
 
@@ -134,8 +152,10 @@ void director_free_unused(struct lb_director_tables *t)
 	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
 		struct lb_server *s = &t->servers[id];
 
-		if (s->state == LB_SERVER_REMOVED && !lb_read_once(&t->loads[id]))
+		if (s->state == LB_SERVER_REMOVED && !lb_read_once(lb_director_load(t, id))) {
 			lb_write_once8(&s->state, LB_SERVER_FREE);
+			LB_SET(s->free_s, 0);
+		}
 		if (s->state == LB_SERVER_FREE)
 			continue;
 		has_servers[s->pool / 64] |= 1ULL << (s->pool % 64);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <ifaddrs.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "dataplane/clock.h"
@@ -143,24 +144,40 @@ bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, 
 	return is_set;
 }
 
-static void spare_addresses(struct lb_director *director)
+static void filter_machine(struct lb_director_tables *t)
 {
+	struct in6_addr *addresses;
 	struct ifaddrs *all;
+	uint32_t room = 1, count = 0;
 
 	if (getifaddrs(&all))
 		return;
-	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
-		const struct ip_address address = ip_address_of_socket(a->ifa_addr);
-
-		copies_spare_address(director, &address.in6);
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next)
+		room++;
+	addresses = calloc(room, sizeof(*addresses));
+	if (addresses) {
+		for (const struct ifaddrs *a = all; a; a = a->ifa_next)
+			addresses[count++] = ip_address_of_socket(a->ifa_addr).in6;
+		director_filter_machine(t, addresses, count);
 	}
+	free(addresses);
 	freeifaddrs(all);
+}
+
+void servers_adopt(struct dataplane *dp)
+{
+	struct lb_director_tables *t = tables_of(dp);
+
+	if (!t || !t->director->tcp_ticks)
+		return;
+	director_filter_servers(t);
+	filter_machine(t);
 }
 
 void servers_follow_sync(struct dataplane *dp, bool addresses_changed)
 {
 	if (addresses_changed && tables_of(dp))
-		spare_addresses(tables_of(dp)->director);
+		filter_machine(tables_of(dp));
 	dp->servers.awaits_flows = sync_work(dp->sync, server_added, dp);
 	survival_work(dp);
 }

@@ -50,4 +50,6 @@ int servers_open_flows(struct dataplane *dp, size_t imports, struct copies *copi
 void servers_close_flows(struct dataplane *dp);
 /* Adds fullnat's source ports, where the kernel's own range leaves no room for them. */
 void servers_reserve(const struct lb_director_tables *tables, uint64_t ports[RESERVE_WORDS]);
+/* Before any program is attached: fills what the tables of an earlier release lack. */
+void servers_adopt(struct dataplane *dp);
 #endif

@@ -223,6 +223,7 @@ static void fill_tables(struct xdp_maps *m)
 	    .ipv6.flows = at[XDP_MAP_FLOWS6],
 	    .ipv6.flow_buckets = entries[XDP_MAP_FLOWS6],
 	    .director.director = at[XDP_MAP_DIRECTOR],
+	    .director.state = at[XDP_MAP_DIRECTOR_STATE],
 	    .director.pools = at[XDP_MAP_POOLS],
 	    .director.cells = at[XDP_MAP_CELLS],
 	    .director.servers = at[XDP_MAP_SERVERS],
@@ -286,6 +287,8 @@ static int add(struct xdp_maps *m, enum xdp_map map, int fd)
 /* The daemon of an earlier release may still run. Its programs then refer to none of the maps that it lacks. */
 static bool may_lack(const struct xdp_maps *m, enum xdp_map map)
 {
+	if (map == XDP_MAP_DIRECTOR_STATE)
+		return m->mode != XDP_MAPS_WRITE;
 	return map > XDP_MAP_SAMPLES &&
 	       (map_rows[map].mapping == MAPPING_NEVER || (map_feature(map) == FOR_NODE && m->mode != XDP_MAPS_WRITE));
 }

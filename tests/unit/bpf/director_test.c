@@ -30,10 +30,11 @@ enum { SERVICES = (int)HISTORY_SERVICES > FAMILIES_SERVICES ? (int)HISTORY_SERVI
 /* All that the director reads or writes, as far as a history reaches. */
 struct state {
 	struct lb_director director;
+	struct lb_director_state state;
 	struct lb_pool pools[POOLS];
 	uint16_t cells[CELLS];
 	struct lb_server servers[SERVERS];
-	uint64_t loads[SERVERS], tags[GROUPS];
+	uint64_t loads[SERVERS << LB_LINE_SHIFT], tags[GROUPS];
 	struct lb_conn conns[GROUPS * LB_CONN_WAYS];
 	struct lb_pool6 pools6[POOLS];
 	struct lb_server6 servers6[SERVERS];
@@ -52,6 +53,7 @@ static void transfer(struct state *s, const struct lb_director_tables *t, bool t
 {
 #define TRANSFER(field, table) (to_tables ? memcpy(table, &(field), sizeof(field)) : memcpy(&(field), table, sizeof(field)))
 	TRANSFER(s->director, t->director);
+	TRANSFER(s->state, t->state);
 	TRANSFER(s->pools, t->pools);
 	TRANSFER(s->cells, t->cells);
 	TRANSFER(s->servers, t->servers);

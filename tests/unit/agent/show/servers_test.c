@@ -252,11 +252,11 @@ static void the_doctor(void **state)
 	apply();
 	assert_found(1024, "ok servers");
 	assert_found(3, "fault neighbours: the servers have 4 next hops");
-	tables->loads[1] = 30000 * LB_LOAD_INACTIVE;
+	*lb_director_load(tables, 1) = 30000 * LB_LOAD_INACTIVE;
 	assert_found(0, "warning source-ports: shop: 95 % of the source ports towards server 10.0.0.11");
 	node_port(&view.node, SHOP + 1, false, RING, 81, LB_PORT_SERVERS);
 	assert_found(0, "ok servers");
-	tables->loads[1] = 0;
+	*lb_director_load(tables, 1) = 0;
 	segment(4000, LB_TCP_SYN, 5);
 	assert_found(
 	    0, "fault replies: shop: no handshake with server 10.0.0.12:8080 has completed in the last minute, of 1; nat "
@@ -352,7 +352,7 @@ static void an_ipv6_server(void **state)
 	assert_shown("backends --json", "\"address\": \"" LONGEST "\"");
 	scrape();
 	says("fairlead_backend_weight{service=\"shop\",backend=\"[" LONGEST "]:8080\"} 5\n");
-	tables->loads[SERVERS + 1] = 30000 * LB_LOAD_INACTIVE;
+	*lb_director_load(tables, SERVERS + 1) = 30000 * LB_LOAD_INACTIVE;
 	assert_found(0, "warning source-ports: shop: 95 % of the source ports towards server [" LONGEST "]:8080");
 	tables->ipv6.pools[tables->servers[SERVERS + 1].pool].source_count = 1; /* which has all ports to itself */
 	assert_found(0, "ok servers");

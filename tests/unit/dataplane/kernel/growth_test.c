@@ -111,7 +111,7 @@ static void check_all(void)
 		open += c->port == SERVERS_PORT && !c->closed;
 	}
 	check_counters();
-	assert_int_equal((uint32_t)(t->loads[1] + t->loads[2]), open);
+	assert_int_equal((uint32_t)(*lb_director_load(t, 1) + *lb_director_load(t, 2)), open);
 	assert_int_equal(access(PINS "/other", F_OK), -1);
 }
 

@@ -305,7 +305,7 @@ static void check_sums(const struct reader *readers)
 			open += r->connections[i].steps != 0;
 	}
 	for (uint32_t id = 0; id < LB_SERVERS_MAX; id++)
-		load += (uint32_t)t->loads[id];
+		load += (uint32_t)*lb_director_load(t, id);
 	print_message("%u commits, %" PRIu64 " bursts during one; %" PRIu64 " frames tunnelled, %" PRIu64 " to servers, %" PRIu64
 		      " back, %" PRIu64 " SYNs lost to a race\n",
 		      commits, overlapped, tunnelled, requests, replies, raced);

@@ -355,7 +355,8 @@ uint32_t bed_audit(const struct bed *b)
 		entries += word != 0;
 		if (!word || (word & (LB_CONN_REPLY | LB_CONN_BINDING)))
 			continue;
-		loads[lb_conn_server(word)] += word & (LB_CONN_UDP | LB_CONN_CLOSING) ? LB_LOAD_INACTIVE : LB_LOAD_ACTIVE;
+		loads[lb_load_place(t->director, lb_conn_server(word))] +=
+		    word & (LB_CONN_UDP | LB_CONN_CLOSING) ? LB_LOAD_INACTIVE : LB_LOAD_ACTIVE;
 		BED_CHECK(t->servers[lb_conn_server(word)].state != LB_SERVER_FREE);
 	}
 	BED_CHECK(!memcmp(loads, t->loads, LB_SERVERS_MAX * sizeof(*loads)));

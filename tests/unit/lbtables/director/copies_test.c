@@ -207,7 +207,7 @@ static void an_unknown_reply_stays_from_the_kernel_just_after_a_takeover(void **
 	start(BALANCING_RR, LB_FORWARD_NAT, 64, 64);
 	establish(client(0));
 	settle_and_use(B);
-	copies_spare_address(bed->tables.director.director, &own);
+	director_filter_machine(&bed->tables.director, &own, 1);
 	bed->tables.director.director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
 	assert_int_equal(bed_request(bed, to_client, TCP_ACK).reason, LB_REASON_AWAITS_COPY);
 	assert_int_equal(bed_request(bed, to_node, TCP_ACK).action, LB_DIRECT_SKIP);
@@ -259,7 +259,7 @@ static void a_standby_relays_the_replies_that_it_does_not_know(void **state)
 	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
 	director = bed->tables.director.director;
 	establish(client(0));
-	copies_spare_address(director, &own);
+	director_filter_machine(&bed->tables.director, &own, 1);
 	assert_int_equal(bed_request(bed, to_source, TCP_ACK).action, LB_DIRECT_SKIP);
 	director->defers = LB_DEFERS_TO_HOLDER;
 	assert_int_equal(bed_request(bed, to_source, TCP_ACK).action, LB_DIRECT_RELAY);
@@ -278,7 +278,7 @@ static int action_for_known_reply(uint8_t forward, bool source_is_machines)
 	start(BALANCING_RR, forward, 64, 64);
 	request = bed_request(bed, client(0), 0);
 	if (source_is_machines)
-		copies_spare_address(bed->tables.director.director, &own);
+		director_filter_machine(&bed->tables.director, &own, 1);
 	bed->tables.director.director->defers = LB_DEFERS_TO_HOLDER;
 	return bed_reply(bed, &request, 0).action;
 }

@@ -476,7 +476,7 @@ static void audit(const struct history *h)
 	bed_sweep(h->bed);
 	bed_audit(h->bed);
 	for (uint32_t id = 1; id <= t->director->next_server; id++)
-		active += (uint32_t)t->loads[id];
+		active += (uint32_t)*lb_director_load(t, id);
 	for (const struct flow *f = h->flows; f < h->flows + FLOWS; f++)
 		active -= f->server_id && f->flags;
 	BED_CHECK(!active);

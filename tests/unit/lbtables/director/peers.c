@@ -97,6 +97,7 @@ void peers_grow(struct peers *all, uint32_t node)
 	*t = (struct lb_director_tables){.groups = 2 * old.groups, .cell_count = old.cell_count};
 	BED_CHECK(!lb_director_tables_alloc(t) && !lb_director_tables_alloc6(t));
 	*t->director = *old.director;
+	*t->state = *old.state;
 	memcpy(t->pools, old.pools, LB_POOLS_MAX * sizeof(*t->pools));
 	memcpy(t->cells, old.cells, old.cell_count * sizeof(*t->cells));
 	memcpy(t->servers, old.servers, LB_SERVERS_MAX * sizeof(*t->servers));
@@ -222,6 +223,6 @@ uint32_t peers_active(const struct peers *all, uint32_t node)
 	uint32_t active = 0;
 
 	for (uint32_t id = 0; id < LB_SERVERS_MAX; id++)
-		active += (uint32_t)all->at[node].bed->tables.director.loads[id];
+		active += (uint32_t)*lb_director_load(&all->at[node].bed->tables.director, id);
 	return active;
 }

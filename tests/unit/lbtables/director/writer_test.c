@@ -100,11 +100,11 @@ static void an_id_with_flows_is_not_reused(void **state)
 	struct lb_director_tables *t = &bed->tables.director;
 
 	(void)state;
-	t->loads[1] = LB_LOAD_ACTIVE;
+	*lb_director_load(t, 1) = LB_LOAD_ACTIVE;
 	servers[++service.server_count] = bed_server(1, LB_FORWARD_DR, 1);
 	apply();
 	assert_int_equal(t->servers[1].state, LB_SERVER_FREE);
-	t->loads[1] = 0;
+	*lb_director_load(t, 1) = 0;
 }
 
 /* A scan of a list that shifts under it could miss the one usable server. */
