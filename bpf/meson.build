@@ -26,7 +26,7 @@ endforeach
 bpf_args += '-idirafter/usr/include' # for a clang with a sysroot of its own
 
 bpf_skeletons = []
-foreach path : ['xdp', 'tc', 'ipv6/xdp6', 'ipv6/tc6', 'ipv6/overlay6', 'ipv6/director_xdp6', 'ipv6/director_tc6',
+foreach path : ['maps', 'xdp', 'tc', 'ipv6/xdp6', 'ipv6/tc6', 'ipv6/overlay6', 'ipv6/director_xdp6', 'ipv6/director_tc6',
     'socket', 'probe', 'dns', 'announce', 'announce6', 'link']
   name = path.split('/')[-1]
   object = custom_target(name + '.bpf.o', input: path + '.bpf.c', output: name + '.bpf.o',

@@ -14,6 +14,7 @@
 
 /* An object comes after those that make its maps. */
 #define FL_OBJECTS(X)    \
+	X(maps)          \
 	X(tc)            \
 	X(tc6)           \
 	X(overlay6)      \

@@ -36,6 +36,8 @@ def section_at(elf: bytearray, wanted: bytes) -> int:
 
 def longest_lines(elf: bytearray) -> tuple[int, int]:
     """(offset, count) of the line info of the largest section. The kernel's btf.rst has the format."""
+    if b".BTF.ext\0" not in elf:  # it has no program
+        return 0, 0
     start = section_at(elf, b".BTF.ext")
     header_size, offset, length = struct.unpack_from("<4xI8xII", elf, start)
     at = start + header_size + offset

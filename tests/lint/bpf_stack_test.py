@@ -174,7 +174,7 @@ class BudgetTest(unittest.TestCase):
             for program in found.programs:
                 print("{:16}{:24}{:4}{:6}{:7}".format(path.name.removesuffix(".bpf.o"), program, *found.needs(program)))
             with self.subTest(object=path.name):
-                self.assertTrue(found.programs)
+                self.assertEqual(bool(found.programs), path.name != "maps.bpf.o")
                 self.assertEqual([line for program in found.programs for line in found.excess(program, BUDGET)], [])
                 self.assertEqual(found.refused_loops(), [], "the compiler enters this loop in its middle: rephrase it")
                 if path.name != "probe.bpf.o":  # its function is only there to be replaced

@@ -155,7 +155,7 @@ int loader_open(struct dataplane *dp, uint32_t features)
 {
 	struct load load = {.pin_dir = dp->pin_dir, .constants = dp->loader.constants};
 
-	return load_object(&load, OBJECT_tc, &dp->maps, dp, features | FOR_THIS_START);
+	return load_object(&load, OBJECT_maps, &dp->maps, dp, features | FOR_THIS_START);
 }
 
 void loader_close(struct dataplane *dp)

@@ -12,6 +12,7 @@
 #pragma GCC diagnostic ignored "-Wsign-conversion"
 #include "bpf/director_tc6.skel.h"
 #include "bpf/director_xdp6.skel.h"
+#include "bpf/maps.skel.h"
 #include "bpf/tc.skel.h"
 #include "bpf/tc6.skel.h"
 #include "bpf/xdp.skel.h"
@@ -47,6 +48,7 @@ bool program_is_for_xdp(int prog_fd)
 
 OBJECT_OPENER(director_tc6)
 OBJECT_OPENER(director_xdp6)
+OBJECT_OPENER(maps)
 OBJECT_OPENER(tc)
 OBJECT_OPENER(tc6)
 OBJECT_OPENER(xdp)
