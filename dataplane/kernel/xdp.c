@@ -196,8 +196,11 @@ static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_ho
 	dp->has_cgroup = o->cgroup != NULL;
 	dp->namespaces.folder = o->namespaces;
 	dp->growth.options = *o;
-	dp->growth.options.grows = o->grows && !hooks.steer; /* fairlead-dpdk maps the tables once */
-	dp->growth.options.grows_by_mesh = o->grows_by_mesh && !hooks.steer;
+	if (hooks.steer) { /* fairlead-dpdk maps the tables once */
+		dp->growth.options.grows = false;
+		dp->growth.options.grows_by_mesh |= o->grows;
+		dp->growth.options.keeps_tables = true;
+	}
 }
 
 static int start(struct dataplane *dp, const struct dp_options *o, struct error *error)

@@ -186,20 +186,53 @@ static int renew(const char *pin_dir, enum xdp_map map, uint32_t entries, uint64
 	return err;
 }
 
-int carry_stage(const char *to, const char *from, const struct fl_sizes *now, const struct fl_sizes *next)
+static uint32_t next_entries(const struct map_row *row, const struct fl_sizes *next)
 {
-	struct lb_config config;
-	int err = link_all(to, from) ?: pins_read_config(from, &config);
+	return row->grows ? row->entries >> next->halvings[row->group] : 0;
+}
 
-	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++) {
-		const struct map_row *row = &map_rows[i];
+static bool needs_renewal(const char *pin_dir, enum xdp_map map, const struct fl_sizes *now, const struct fl_sizes *next)
+{
+	const struct map_row *row = &map_rows[map];
 
-		if (row->is_renewed && (row->group == FL_SIZE_COUNT || next->halvings[row->group] != now->halvings[row->group]))
-			err = renew(to, i, row->grows ? row->entries >> next->halvings[row->group] : 0, config.table_key);
-	}
+	if (!row->is_renewed)
+		return false;
+	if (row->group == FL_SIZE_COUNT)
+		return true;
+	if (next->halvings[row->group] == now->halvings[row->group])
+		return false;
+	if (row->grows && row->carry == CARRY_BYTES) /* dp_options.keeps_tables has made it at full size */
+		return pins_entries(pin_dir, map) != row->entries;
+	return true;
+}
+
+static int renew_config(const char *pin_dir, struct lb_config config, const struct fl_sizes *now, const struct fl_sizes *next)
+{
+	const int err = renew(pin_dir, XDP_MAP_CONFIG, 0, 0);
+
 	if (err)
 		return err;
 	if (config.index_mask && next->halvings[FL_SIZE_INDEX] != now->halvings[FL_SIZE_INDEX])
 		config.index_mask = sizes_entries(next, FL_SIZE_INDEX) - 1;
-	return pins_write_config(to, &config) ?: sizes_write(to, next);
+	return pins_write_config(pin_dir, &config);
+}
+
+int carry_stage(const char *to, const char *from, const struct fl_sizes *now, const struct fl_sizes *next)
+{
+	struct lb_config config;
+	int err = link_all(to, from) ?: pins_read_config(from, &config);
+	bool has_new_table = false;
+
+	for (enum xdp_map i = 0; i < XDP_MAP_COUNT && !err; i++) {
+		const struct map_row *row = &map_rows[i];
+
+		if (i == XDP_MAP_CONFIG || !needs_renewal(to, i, now, next))
+			continue;
+		err = renew(to, i, next_entries(row, next), config.table_key);
+		if (row->grows && row->carry != CARRY_COUNTERS && pins_entries(to, i))
+			has_new_table = true;
+	}
+	if (!err && has_new_table) /* else fairlead-dpdk may go on with the one that it has mapped */
+		err = renew_config(to, config, now, next);
+	return err ?: sizes_write(to, next);
 }

@@ -270,7 +270,7 @@ static bool is_full_size(const struct fl_sizes *sizes)
 
 int growth_to_first_sizes(struct dataplane *dp, struct error *error)
 {
-	const struct fl_sizes first = sizes_first(&dp->growth.options);
+	const struct fl_sizes first = sizes_first(dp->pin_dir, &dp->growth.options);
 	struct fl_sizes next = dp->growth.sizes;
 
 	for (size_t group = 0; group < sizeof(next.halvings); group++)

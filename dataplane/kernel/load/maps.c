@@ -189,6 +189,18 @@ struct lb_floods *xdp_maps_floods(struct xdp_maps *m)
 	return m->at[XDP_MAP_FLOODS];
 }
 
+/* A writer takes only the ids that have counters. */
+static uint32_t usable_entries(const struct xdp_maps *m, enum xdp_map table, enum xdp_map counters)
+{
+	struct bpf_map_info info = {0};
+
+	if (m->mode != XDP_MAPS_WRITE || !m->entries[table])
+		return m->entries[table];
+	if (bpf_obj_get_info_by_fd(m->fd[counters], &info, &(uint32_t){sizeof(info)}))
+		return m->entries[table];
+	return info.max_entries < m->entries[table] ? info.max_entries : m->entries[table];
+}
+
 static void fill_tables(struct xdp_maps *m)
 {
 	const uint32_t *entries = m->entries;
@@ -211,7 +223,7 @@ static void fill_tables(struct xdp_maps *m)
 	    .binding_buckets = entries[XDP_MAP_BINDINGS],
 	    .ring_count = entries[XDP_MAP_RINGS],
 	    .slot_count = entries[XDP_MAP_SLOTS] * SLOTS_PER_ENTRY,
-	    .backend_count = entries[XDP_MAP_BACKENDS],
+	    .backend_count = usable_entries(m, XDP_MAP_BACKENDS, XDP_MAP_BACKEND_STATS),
 	    .index_buckets = entries[XDP_MAP_INDEX],
 	    .flow_buckets = entries[XDP_MAP_FLOWS],
 	    .reach = m->mode == XDP_MAPS_READ ? NULL : reach,
@@ -232,7 +244,7 @@ static void fill_tables(struct xdp_maps *m)
 	    .director.conns = at[XDP_MAP_CONNS],
 	    .director.cell_count = entries[XDP_MAP_CELLS] * SLOTS_PER_ENTRY,
 	    .director.pool_count = entries[XDP_MAP_POOLS],
-	    .director.server_count = entries[XDP_MAP_SERVERS],
+	    .director.server_count = usable_entries(m, XDP_MAP_SERVERS, XDP_MAP_SERVER_STATS),
 	    .director.groups = entries[XDP_MAP_TAGS],
 	    .director.ipv6 = {at[XDP_MAP_POOLS6], at[XDP_MAP_SERVERS6], at[XDP_MAP_CONNS6]},
 	};

@@ -48,12 +48,32 @@ static const struct fl_sizes by_mesh = {.halvings = {
 					    [FL_SIZE_CELLS] = 3,    /* 1,048,576 */
 					}};
 
-struct fl_sizes sizes_first(const struct dp_options *o)
+static bool stays_at_full_size(const struct dp_options *o, enum xdp_map map)
+{
+	return o->keeps_tables && map_rows[map].grows && map_rows[map].carry != CARRY_COUNTERS;
+}
+
+static struct fl_sizes first_by_mesh(const char *pin_dir, const struct dp_options *o)
+{
+	struct fl_sizes sizes = by_mesh;
+
+	if (o->keeps_tables)
+		sizes.halvings[FL_SIZE_SLOTS] = sizes.halvings[FL_SIZE_CELLS] = 0;
+	for (enum xdp_map map = 0; map < XDP_MAP_COUNT; map++) {
+		const uint32_t pinned = stays_at_full_size(o, map) ? pins_entries(pin_dir, map) : 0;
+
+		if (pinned && pinned < map_rows[map].entries) /* by the other driver; it cannot grow later */
+			sizes.halvings[map_rows[map].group] = 0;
+	}
+	return sizes;
+}
+
+struct fl_sizes sizes_first(const char *pin_dir, const struct dp_options *o)
 {
 	struct fl_sizes sizes = least;
 
 	if (!o->grows)
-		return o->grows_by_mesh ? by_mesh : (struct fl_sizes){0};
+		return o->grows_by_mesh ? first_by_mesh(pin_dir, o) : (struct fl_sizes){0};
 	for (enum fl_size group = 0; o->servers && group < FL_SIZE_COUNT; group++)
 		sizes.halvings[group] += beside_servers[group];
 	return sizes;
@@ -123,7 +143,7 @@ int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes
 	if (err && err != -ENOENT)
 		return err;
 	if (err && !is_pinned(pin_dir, XDP_MAP_CONFIG))
-		*sizes = sizes_first(o);
+		*sizes = sizes_first(pin_dir, o);
 	fix_named(pin_dir, o, sizes);
 	return sizes_write(pin_dir, sizes);
 }
@@ -277,6 +297,8 @@ static uint32_t entries_to_load(const char *pin_dir, const struct dp_options *o,
 
 	if (pinned)
 		return pinned;
+	if (halvings && stays_at_full_size(o, map))
+		return map_rows[map].entries;
 	if (halvings)
 		return map_rows[map].entries >> halvings;
 	return named_entries(pin_dir, o, map) ?: map_rows[map].entries;

@@ -4,6 +4,7 @@
 /*
  * How large each map is. The pinned struct fl_sizes says for each group of maps how often its full size is halved. A
  * group with 0 never changes: it has the default size, or the one that the user or an earlier release gave it.
+ * With dp_options.keeps_tables only a group's counters are halved, and the writer uses as much of its tables.
  */
 #include "dataplane/dataplane.h"
 #include "dataplane/kernel/load/map_rows.h"
@@ -11,7 +12,7 @@
 struct bpf_object;
 
 /* The record of new tables, unless the options name a size. */
-struct fl_sizes sizes_first(const struct dp_options *options);
+struct fl_sizes sizes_first(const char *pin_dir, const struct dp_options *options);
 /* Pins the record unless it is there, and reads it. 0 or a negative errno. */
 int sizes_begin(const char *pin_dir, const struct dp_options *options, struct fl_sizes *sizes);
 /* 0 or a negative errno; *sizes is all zeros then. */

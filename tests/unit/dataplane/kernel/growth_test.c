@@ -22,7 +22,7 @@ enum step { STEP_PIN, STEP_EXCHANGE, STEP_GRACE, STEP_FILTER, STEP_XDP, STEPS };
 static struct model {
 	unsigned int seed;
 	uint32_t round, rounds, first_change;
-	uint32_t extras, ranges, ended_tasks, weight; /* of the mesh */
+	uint32_t extras, ranges, first_ended, ended_tasks, weight; /* of the mesh */
 	enum step fatal_step;
 	uint32_t fatal_count; /* the daemon dies when it has taken that step so often; 0: never */
 	bool mixed;           /* a filter has been replaced in this pause */
@@ -172,7 +172,7 @@ static void apply_model(void)
 	tasks[0].weight = (uint16_t)(1 + model->weight);
 	tasks[1].weight = 2;
 	for (uint32_t i = 0; i < model->ended_tasks; i++)
-		ended[i] = (struct dp_backend){.address = ADDR(IP4(10, 254, 0, 0) + i),
+		ended[i] = (struct dp_backend){.address = ADDR(IP4(10, 254, 0, 0) + model->first_ended + i),
 					       .state = DP_DOWN,
 					       .local = true,
 					       .mac = {2, 1, 0, 0, (uint8_t)(i >> 8), (uint8_t)i}};
@@ -326,16 +326,42 @@ static void test_no_connection_notices_a_growth(void **state)
 		if (last.halvings[grown[i]] >= first.halvings[grown[i]])
 			fail_msg("group %d has not grown", grown[i]);
 
-	run_daemons(mode, false); /* as the cluster's daemon and the dpdk driver adopt them */
+	run_daemons(mode, false); /* as a daemon adopts them that wants full sizes */
 	assert_int_equal(pins_entries(PINS, XDP_MAP_FLOWS), LB_FLOW_BUCKETS_DEFAULT);
 	assert_int_equal(pins_entries(PINS, XDP_MAP_ENDPOINTS), LB_ENDPOINTS_MAX);
 	print_message("%u connections, %u growths, %u kills, %u SYNs in a pause\n", traffic->count, (uint32_t)last.generation + 1,
 		      model->kills, model->pauses);
 }
 
+static void test_counters_follow_the_mesh_and_not_its_history(void **state)
+{
+	static struct model still = {.ended_tasks = 50};
+	uint32_t backends;
+
+	(void)state;
+	model = &still;
+	traffic_begin();
+	open_node((struct dp_options){.uplink = "up0", .servers = true, .grows_by_mesh = true, .keeps_tables = true}, NULL);
+	for (; model->first_ended < 1000; model->first_ended += model->ended_tasks)
+		apply_model();
+	assert_int_equal(dp->growth.sizes.generation, 0);
+
+	backends = pins_entries(PINS, XDP_MAP_BACKEND_STATS);
+	assert_int_equal(dp->maps.tables.backend_count, backends);
+	model->extras = EXTRAS_MAX;
+	model->ended_tasks = 1000;
+	apply_model();
+	assert_true(pins_entries(PINS, XDP_MAP_BACKEND_STATS) > backends);
+	assert_true(pins_entries(PINS, XDP_MAP_TASK_OUTCOMES) > tables_last_task(dp->tables));
+	assert_true(pins_entries(PINS, XDP_MAP_SERVER_OUTCOMES) > EXTRAS_MAX);
+}
+
 int main(void)
 {
-	const struct CMUnitTest tests[] = {cmocka_unit_test_teardown(test_no_connection_notices_a_growth, teardown)};
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_teardown(test_no_connection_notices_a_growth, teardown),
+	    cmocka_unit_test_teardown(test_counters_follow_the_mesh_and_not_its_history, teardown),
+	};
 
 	if (!wire_make()) {
 		printf("1..0 # SKIP bpf() and network namespaces need root\n");
