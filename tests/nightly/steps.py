@@ -66,6 +66,7 @@ STEPS = [
     *(Step(f"fresh/{number}", f"tests/nightly/fresh --debian {number}") for number in (12, 13)),
     Step("compilers", "tests/fresh/compilers --kernels"),
     *scripts("package", "ipsec", "encrypted", "ipvs", "machines", "arm64"),
+    Step("many-cpus", "tests/nightly/ipvs --possible-cpus 128 many_cpus"),
 
     Step("footprint", "tests/nightly/footprint || echo 'an edge node misses a goal'"),
     *scripts("load-peers", "versus"),

@@ -61,6 +61,7 @@ DPDK_AGAIN = (
     "e2e/dpdk_test.OwnDeviceTest",
     "e2e/dpdk_test.OwnDeviceJumboTest",
     "e2e/dpdk_test.OwnDeviceQueuesTest",
+    "e2e/growth_peers_test.ClusterDpdkTest",
     "e2e/ipv6_dpdk_test",
     "e2e/proxy_protocol_test.DpdkTest",
 )
@@ -113,6 +114,8 @@ LONGER = (
     "e2e/daemon_test.DeathTest.test_sigterm_*",
     "e2e/edge_test.NodeTest.test_neighbours_*",  # unit test neighbours
     "e2e/ejection_test",  # balancing_test
+    "e2e/growth_peers_test.PairTest.test_holder_*",  # test_small_tables_grow_and_lose_no_copy
+    "e2e/growth_peers_test.UpgradedClusterTest",  # ClusterTest, upgrade_test
     "e2e/in_force_test",  # site_faults_test
     "e2e/ipv6_nodes_test.ClusterTest",  # StaticPairTest
     "e2e/ipv6_test.Ipv6Test.test_bulk_each_way_over_a_narrow_path",  # ipv6_nodes_test.StaticPairTest

@@ -127,6 +127,34 @@ static void a_peer_that_does_not_read_costs_bounded_memory(void **state)
 	assert_int_equal(ends[1]->error, -ENOBUFS);
 }
 
+static void frames_that_were_read_ahead_outlive_their_sender(void **state)
+{
+	const size_t size = one_frame();
+
+	(void)state;
+	assert_null(give(0, bytes, 5));
+	assert_int_equal(write(wires[0], bytes + 5, size - 5), size - 5);
+	assert_int_equal(shutdown(wires[0], SHUT_WR), 0);
+	assert_true(channel_read_ahead(ends[0]));
+	assert_false(channel_read_ahead(ends[0]));
+	assert_int_equal(channel_backlog(ends[0]), size - 5);
+	assert_memory_equal(channel_receive(ends[0]) + 1, copies, sizeof(*copies));
+	assert_null(channel_receive(ends[0]));
+	assert_int_equal(ends[0]->error, -ECONNRESET);
+}
+
+static void a_full_backlog_makes_the_sender_wait(void **state)
+{
+	(void)state;
+	one_frame();
+	while (channel_read_ahead(ends[0])) {
+		assert_true(channel_backlog(ends[0]) <= CHANNEL_QUEUE_MAX);
+		assert_true(write(wires[0], copies, sizeof(copies)) > 0);
+	}
+	assert_true(channel_backlog(ends[0]) > CHANNEL_QUEUE_MAX / 2);
+	assert_int_equal(ends[0]->error, 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -135,6 +163,8 @@ int main(void)
 	    cmocka_unit_test(a_frame_counts_once_and_only_on_its_connection),
 	    cmocka_unit_test(no_changed_byte_passes),
 	    cmocka_unit_test(a_peer_that_does_not_read_costs_bounded_memory),
+	    cmocka_unit_test(frames_that_were_read_ahead_outlive_their_sender),
+	    cmocka_unit_test(a_full_backlog_makes_the_sender_wait),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, close_both);
