@@ -55,6 +55,7 @@ static const struct {
 	int (*run)(int argc, char **argv);
 } commands[] = {
     {"connections", "CPU time of whole connections in steady state, in Fairlead or any balancer (root)", bench_connections},
+    {"links", "the same over veths: Fairlead, plain routing, nftables and IPVS (root)", bench_lab},
     {"packet", "time per packet in the XDP program, compared with baselines (root)", bench_packet},
     {"cycles", "cycles per packet in the DPDK forwarder, compared with a baseline", bench_dpdk},
     {"pktgen", "a packet generator, for any load balancer", bench_dpdk},
@@ -75,7 +76,7 @@ static void usage(FILE *to)
 {
 	fprintf(to, "usage: fairlead-bench COMMAND [options]\n\n");
 	for (int i = 0; i < COMMANDS; i++)
-		fprintf(to, "  %-11s %s\n", commands[i].name, commands[i].help);
+		fprintf(to, "  %-12s %s\n", commands[i].name, commands[i].help);
 }
 
 int main(int argc, char **argv)

@@ -51,7 +51,7 @@ install_data(configure_file(input: 'lab.sh.in', output: 'installed-lab', configu
     'environment': 'PYTHONDONTWRITEBYTECODE=1 FAIRLEAD_INSTALLED="$here:@0@:@1@"'.format(bench_places['bin'], bench_places['sbin'])}),
   rename: 'fairlead-bench-lab', install_dir: bench_libexec, install_mode: 'rwxr-xr-x')
 install_data('all.py', 'balancers.py', 'cluster.py', 'compare.py', 'contenders.py', 'cost.py', 'dns.py', 'end_to_end.py',
-  'figures.py', 'needs.py', 'overlay.py', 'pages.py', 'servers.py', 'versus.py', install_dir: bench_scripts)
+  'figures.py', 'links.py', 'needs.py', 'overlay.py', 'pages.py', 'servers.py', 'versus.py', install_dir: bench_scripts)
 install_subdir('e2e', install_dir: bench_scripts, exclude_directories: '__pycache__')
 foreach module : ['__init__', 'bundle', 'capture', 'cleanup', 'daemon', 'dockercli', 'engine', 'flows', 'group', 'host', 'image',
     'lab', 'loop_watch', 'machine', 'namespace', 'overlays', 'screen', 'servers', 'stats', 'task', 'tools', 'waiting']

@@ -16,12 +16,12 @@ os.environ["PATH"] = os.environ.get("PATH", os.defpath) + ":/usr/sbin:/sbin"  # 
 STREAM = "/usr/lib/nginx/modules/ngx_stream_module.so"
 OURS = {"fairleadd": "fairlead", "fairlead": "fairlead", "fairlead-dpdk": "fairlead-dpdk"}
 PACKAGES = {"ip": "iproute2", "ethtool": "ethtool", "nsenter": "util-linux", "pgrep": "procps", "nft": "nftables", "crun": "crun",
-            "wrk": "wrk", "haproxy": "haproxy", "dnsmasq": "dnsmasq-base", "unbound": "unbound", "knotd": "knot",
+            "wrk": "wrk", "haproxy": "haproxy", "dnsmasq": "dnsmasq-base", "unbound": "unbound", "ipvsadm": "ipvsadm", "knotd": "knot",
             str(NGINX): "nginx-light", STREAM: "libnginx-mod-stream", str(BUSYBOX): "busybox-static", **OURS}
 LAB = ("ip", "ethtool", "nsenter", str(NGINX), str(BUSYBOX))
 DAEMON = ("fairleadd", "fairlead")
-# balancers and dns leave out each contender whose own programs are missing.
-COMMANDS = {"packet": (), "balancers": LAB, "dns": LAB, "overlay": (*LAB, "nft"),
+# balancers, dns and links leave out each contender whose own programs are missing.
+COMMANDS = {"packet": (), "balancers": LAB, "dns": LAB, "links": LAB, "overlay": (*LAB, "nft"),
             "servers": (*LAB, *DAEMON, "wrk", "nft", "haproxy"), "paths": (*LAB, *DAEMON, "wrk", "nft", "haproxy", "crun"),
             "cluster": (*LAB, *DAEMON, "nft", "crun", "pgrep")}
 

@@ -29,7 +29,7 @@ void plan_usage(FILE *to)
 	fprintf(
 	    to,
 	    "usage: fairlead-bench connections [options]\n"
-	    "  --only NAME,...   cases (default: all; over links, short_2)\n"
+	    "  --only NAME,...   cases (default: all; over links, short connections)\n"
 	    "  --sides SIDE,...  xdp, tc, dpdk or peer; ratios are to the first (default: xdp,tc, after peer if there is one).\n"
 	    "                    SIDE+two runs on two cores, and SIDE+cluster as the holder among three nodes\n"
 	    "  --rounds N        measured rounds (default: %d)\n"
@@ -164,6 +164,8 @@ static void add_case(struct plan *plan, struct bench_case c, const struct given 
 		c.open = given->open;
 	if (given->flows)
 		c.flows = given->flows;
+	if (plan_has(plan, SIDE_LINK) && !c.open) /* the balancer has servers of its own */
+		c.name = "short";
 	plan->cases[plan->case_count++] = c;
 }
 

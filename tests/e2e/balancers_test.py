@@ -32,7 +32,7 @@ class BalancersTest(unittest.TestCase):
 
     def test_commands_are_installed(self):
         """--help imports every module that a command needs."""
-        commands = set(re.findall(r"(?m)^  ([a-z]+)  ", self.bench("--help"))) - {"packet", "cycles", "pktgen", "ring"}
+        commands = set(re.findall(r"(?m)^  ([a-z]+)  ", self.bench("--help"))) - {"connections", "packet", "cycles", "pktgen", "ring"}
         self.assertIn("all", commands)
         for command in commands:
             with self.subTest(command):

@@ -14,6 +14,7 @@ from runner.report import Result
 SILENCE_S_MAX = 420  # a test, or the boot: much longer than any takes on a busy machine
 CONSOLE_LINES = 40
 MEMORY_MIB = 768
+INTERPRETER = ["-accel", "tcg", "-cpu", "Westmere"]
 # The kernel's check of its timer panics when a busy host holds the guest up.
 COMMAND_LINE = "loglevel=5 panic=-1 no_timer_check mitigations=off rdinit=/init FL_MUTATIONS=5000 FL_STEPS=500"
 
@@ -26,7 +27,7 @@ def processor():
     with open("/proc/cpuinfo", encoding="ascii", errors="replace") as file:
         if re.search(r"^flags\s*:.* (vmx|svm)\b", file.read(), re.MULTILINE):
             return ["-accel", "kvm", "-accel", "tcg", "-cpu", "max"]
-    return ["-accel", "tcg", "-cpu", "Westmere"]
+    return INTERPRETER
 
 
 def _board(image, folder):

@@ -65,12 +65,12 @@ STEPS = [
 
     *(Step(f"fresh/{number}", f"tests/nightly/fresh --debian {number}") for number in (12, 13)),
     Step("compilers", "tests/fresh/compilers --kernels"),
-    *scripts("package", "ipsec", "encrypted", "ipvs", "machines", "arm64"),
+    *scripts("package", "ipsec", "encrypted", "ipvs", "instructions", "machines", "arm64"),
     Step("many-cpus", "tests/nightly/ipvs --possible-cpus 128 many_cpus"),
 
     Step("footprint", "tests/nightly/footprint || echo 'an edge node misses a goal'"),
     *scripts("load-peers", "versus"),
-    *(Step(f"bench/{name}", f"{BENCH} {name}") for name in ("ring", "packet", "balancers", "servers")),
+    *(Step(f"bench/{name}", f"{BENCH} {name}") for name in ("ring", "packet", "connections", "links", "balancers", "servers")),
     Step("bench/cycles", f"{WITH_DPDK} {BENCH} cycles"),
     Step("bench/end-to-end", "perf/end_to_end.py --goals"),
     Step("bench/raft", "perf/raft_bench.py"),
