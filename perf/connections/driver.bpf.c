@@ -60,6 +60,25 @@ lb_inline uint64_t driver_head_of(const struct xdp_md *ctx)
 	return driver_head;
 }
 
+lb_inline bool driver_put(struct xdp_md *ctx, struct frame *frame)
+{
+	if (bpf_xdp_adjust_tail(ctx, (int)(frame->length - bpf_xdp_get_buff_len(ctx))))
+		return false;
+	return !bpf_xdp_store_bytes(ctx, 0, frame->bytes, driver_bounded(frame->length));
+}
+
+/* Under BPF_F_TEST_XDP_LIVE_FRAMES the kernel carries out the verdict. */
+SEC("xdp")
+int driver_live(struct xdp_md *ctx)
+{
+	uint64_t i = driver_io.next++;
+
+	__asm__ __volatile__("" : "+r"(i));
+	if (i >= FLIGHT_FRAMES_MAX)
+		return XDP_ABORTED;
+	return driver_put(ctx, &driver_io.in[i]) ? XDP_TX : XDP_ABORTED;
+}
+
 SEC("xdp.frags")
 int driver_xdp(struct xdp_md *ctx)
 {
@@ -73,9 +92,7 @@ int driver_xdp(struct xdp_md *ctx)
 	in = &driver_io.in[i];
 	out = &driver_io.out[i];
 	out->verdict = XDP_ABORTED;
-	if (bpf_xdp_adjust_tail(ctx, (int)(in->length - bpf_xdp_get_buff_len(ctx))))
-		return XDP_ABORTED;
-	if (bpf_xdp_store_bytes(ctx, 0, in->bytes, driver_bounded(in->length)))
+	if (!driver_put(ctx, in))
 		return XDP_ABORTED;
 	out->verdict = (uint32_t)driver_call_xdp(ctx);
 	out->length = (uint32_t)bpf_xdp_get_buff_len(ctx);

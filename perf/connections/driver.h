@@ -17,11 +17,17 @@ struct driver {
 	struct fl_driver *object;
 	struct driver_io *io;
 	uint32_t ifindex;
+	struct bpf_link *attachment;
+	int netns; /* of that; valid with it */
 };
 
-/* xdp, tc: the programs under test, or -1. Frames arrive at ifindex. It adds a veth to the network namespace. */
+/* xdp, tc: the programs under test, or -1. Frames arrive at ifindex. */
 int driver_open(struct driver *d, int xdp, int tc, uint32_t ifindex);
+/* For driver_send alone. */
+int driver_open_live(struct driver *d);
 void driver_close(struct driver *d);
 /* From io->in to io->out. *ns: this thread's CPU time. */
 int driver_run(struct driver *d, enum driver_hook hook, enum driver_slot slot, uint32_t count, double *ns);
+/* Sends io->in out of an interface, as XDP_TX does. */
+int driver_send(struct driver *d, uint32_t ifindex, uint32_t count);
 #endif

@@ -10,6 +10,7 @@
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
 #include "lbtables/packet/lb_packet.h"
+#include "perf/connections/driver.h"
 #include "perf/harness.h"
 #include "perf/packet_world.h"
 
@@ -20,10 +21,16 @@ enum {
 	BUFFER_BYTES = 8 << 20,
 };
 
+struct port {
+	int socket;
+	uint32_t ifindex;
+	uint8_t mac[ETH_ALEN]; /* the balancer's */
+};
+
 struct link {
 	struct balancer balancer;
-	struct side_plan side;
-	int clients, servers; /* packet sockets */
+	struct port clients, servers; /* on one interface they share the socket */
+	struct driver live;
 	/* Of the present passage. */
 	uint32_t sent, back, given_up;
 	uint16_t first_tag;
@@ -41,24 +48,45 @@ static void chunk_set(struct chunk *chunk, uint32_t i, struct frame *frame, uint
 	chunk->messages[i] = (struct mmsghdr){.msg_hdr = {.msg_iov = &chunk->parts[i], .msg_iovlen = 1}};
 }
 
+/* This and the next return how many frames have left, or a negative errno. */
+static int send_by_socket(int fd, struct frame *frames, uint32_t count)
+{
+	struct chunk chunk;
+	int sent;
+
+	for (uint32_t i = 0; i < count; i++)
+		chunk_set(&chunk, i, &frames[i], frames[i].length);
+	sent = sendmmsg(fd, chunk.messages, count, 0);
+	return sent < 0 ? -errno : sent;
+}
+
+static int send_live(struct driver *live, uint32_t ifindex, const struct frame *frames, uint32_t count)
+{
+	int err;
+
+	memcpy(live->io->in, frames, count * sizeof(*frames));
+	err = driver_send(live, ifindex, count);
+	return err ? err : (int)count;
+}
+
 /* A frame counts as lost until it is back. */
 static int send_chunk(struct link *l, struct passage *p)
 {
-	const struct link_end *end = p->is_reply ? &l->side.servers : &l->side.clients;
+	const struct port *port = p->is_reply ? &l->servers : &l->clients;
 	const uint32_t count = MIN(p->count - l->sent, CHUNK);
 	struct frame *frames = p->frames + l->sent;
-	struct chunk chunk;
 	double start_ns;
 	int sent;
 
-	for (uint32_t i = 0; i < count; i++) {
-		lb_copy_mac(frames[i].bytes, end->mac);
-		chunk_set(&chunk, i, &frames[i], frames[i].length);
-	}
+	for (uint32_t i = 0; i < count; i++)
+		lb_copy_mac(frames[i].bytes, port->mac);
 	start_ns = harness_thread_ns();
-	sent = sendmmsg(p->is_reply ? l->servers : l->clients, chunk.messages, count, 0);
+	if (l->live.object)
+		sent = send_live(&l->live, port->ifindex, frames, count);
+	else
+		sent = send_by_socket(port->socket, frames, count);
 	if (sent < 0)
-		return -errno;
+		return sent;
 	p->ns += harness_thread_ns() - start_ns;
 	for (int i = 0; i < sent; i++)
 		frames[i].length = 0;
@@ -84,7 +112,7 @@ static void file_frame(struct link *l, struct passage *p, const struct frame *fr
 
 static int receive_chunk(struct link *l, struct passage *p, int patience_ms)
 {
-	struct pollfd readable = {.fd = p->is_reply ? l->clients : l->servers, .events = POLLIN};
+	struct pollfd readable = {.fd = p->is_reply ? l->clients.socket : l->servers.socket, .events = POLLIN};
 	struct frame frames[CHUNK] = {0};
 	struct chunk chunk;
 	int count;
@@ -139,9 +167,8 @@ static int carry(struct balancer *balancer, struct passage *p)
 }
 
 /* Returns a descriptor or a negative errno. The interface takes frames for our MAC as long as the socket lives. */
-static int open_socket(const char *interface)
+static int open_socket(int ifindex)
 {
-	const int ifindex = (int)if_nametoindex(interface);
 	const struct sockaddr_ll address = {.sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL), .sll_ifindex = ifindex};
 	struct packet_mreq mac = {.mr_ifindex = ifindex, .mr_type = PACKET_MR_UNICAST, .mr_alen = ETH_ALEN};
 	AUTO_FD int fd = socket(AF_PACKET, SOCK_RAW | SOCK_CLOEXEC, 0);
@@ -166,30 +193,56 @@ static void close_link(struct balancer *balancer)
 {
 	struct link *l = (struct link *)balancer;
 
-	close(l->clients);
-	close(l->servers);
+	if (l->servers.socket != l->clients.socket)
+		cleanup_fd(&l->servers.socket);
+	cleanup_fd(&l->clients.socket);
+	driver_close(&l->live);
 	free(l);
+}
+
+static int open_port(struct port *port, const struct link_end *end, const struct port *other, struct error *error)
+{
+	lb_copy_mac(port->mac, end->mac);
+	port->ifindex = if_nametoindex(end->interface);
+	if (other && other->ifindex == port->ifindex)
+		port->socket = other->socket;
+	else
+		port->socket = open_socket((int)port->ifindex);
+	if (port->socket < 0)
+		return error_set(error, port->socket, "interface %s: %s", end->interface, strerror(-port->socket));
+	return 0;
+}
+
+/* The driver drops the first frame, which is empty. */
+static int open_live(struct link *l, struct error *error)
+{
+	int err = driver_open_live(&l->live);
+
+	if (!err)
+		err = driver_send(&l->live, l->clients.ifindex, 1);
+	if (err)
+		return error_set(error, err, "the kernel refuses XDP's live frames: %s; leave out --live", strerror(-err));
+	return 0;
 }
 
 int link_open(const struct plan *plan, const struct side_plan *side, struct balancer **out, struct error *error)
 {
-	const bool has_one_interface = !strcmp(side->clients.interface, side->servers.interface);
-	AUTO_FD int clients = open_socket(side->clients.interface);
-	AUTO_FD int servers = -1;
-	struct link *l;
+	struct link *l = calloc(1, sizeof(*l));
+	int err;
 
-	if (clients < 0)
-		return error_set(error, clients, "interface %s: %s", side->clients.interface, strerror(-clients));
-	servers = has_one_interface ? dup(clients) : open_socket(side->servers.interface);
-	if (servers < 0)
-		return error_set(error, servers, "interface %s: %s", side->servers.interface, strerror(-servers));
-	l = calloc(1, sizeof(*l));
 	if (!l)
 		return -ENOMEM;
 	l->balancer = (struct balancer){.service = plan->service, .carry = carry, .close = close_link};
-	l->side = *side;
-	l->clients = steal_fd(&clients);
-	l->servers = steal_fd(&servers);
+	l->servers.socket = -1;
+	err = open_port(&l->clients, &side->clients, NULL, error);
+	if (!err)
+		err = open_port(&l->servers, &side->servers, &l->clients, error);
+	if (!err && plan->is_live)
+		err = open_live(l, error);
+	if (err) {
+		close_link(&l->balancer);
+		return err;
+	}
 	*out = &l->balancer;
 	return 0;
 }

@@ -2,7 +2,7 @@
 #ifndef FL_PERF_CONNECTIONS_LINK_H
 #define FL_PERF_CONNECTIONS_LINK_H
 /*
- * Any balancer behind one or two interfaces, by packet sockets. Its time is this thread's in sending, which over veths includes the
+ * Any balancer behind one or two interfaces. Its time is this thread's in sending, which over veths includes the
  * balancer's. Frames come from the MAC 02:00:00:00:00:02, and the balancer must route clients and servers to that.
  */
 #include "perf/connections/balancer.h"

@@ -48,6 +48,7 @@ void plan_usage(FILE *to)
 	    "  --link NAME,INTERFACE,MAC[,INTERFACE,MAC]\n"
 	    "                    in place of --sides, and repeatable: any balancer, in real time. Name our interface and the\n"
 	    "                    balancer's MAC on the clients' link, then on the servers' link if that is another\n"
+	    "  --live            send over the links as XDP_TX does, and not by a packet socket\n"
 	    "  --address ADDRESS, --port N  the service behind the links (default: 192.0.2.1, 8000)\n"
 	    "cases:",
 	    ROUNDS, WARM_TICKS, PEER_FLOWS);
@@ -250,6 +251,9 @@ static int parse_option(int letter, const char *name, struct plan *plan, struct 
 	case 'a':
 		plan->is_paced = true;
 		return 0;
+	case 'L':
+		plan->is_live = true;
+		return 0;
 	case 'P':
 		plan->peer.file = optarg;
 		return 0;
@@ -285,6 +289,7 @@ int plan_parse(int argc, char **argv, struct plan *plan, struct error *error)
 	    {"peer", required_argument, NULL, 'P'},
 	    {"peer-program", required_argument, NULL, 'p'},
 	    {"peer-maps", required_argument, NULL, 'M'},
+	    {"live", no_argument, NULL, 'L'},
 	    {"help", no_argument, NULL, 'h'},
 	    {0},
 	};

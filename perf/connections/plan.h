@@ -32,7 +32,7 @@ struct plan {
 	uint32_t case_count, side_count;
 	uint32_t rounds, warm_ticks;
 	int cpu, second_cpu; /* -1: there is no second one */
-	bool is_paced;
+	bool is_paced, is_live;
 	const char *json;
 	struct packet_peer_options peer;
 	uint32_t peer_flows;

@@ -14,7 +14,7 @@ LOAD = ("--rate", "250", "--flows", "16384", "--warm", "115", "--rounds", "7")
 
 def main(which, *options):
     with tempfile.NamedTemporaryFile("r") as file:
-        subprocess.run([sys.executable, ROOT / "perf/links.py", "--sides", SIDES[which], *LOAD, *options, "--json", file.name], check=True)
+        subprocess.run([sys.executable, ROOT / "perf/links.py", "--sides", SIDES[which], "--live", *LOAD, *options, "--json", file.name], check=True)
         case, = json.load(file)["cases"]
     sides = {side["name"]: side for side in case["sides"]}
     counts = {name: side["ns"]["median"] for name, side in sides.items()}
