@@ -15,7 +15,7 @@ connections_dep = declare_dependency(dependencies: connections_deps, link_with: 
   'connections/clock.c', 'connections/command.c', 'connections/driver.c', 'connections/in_process.c', 'connections/link.c',
   'connections/node.c', 'connections/plan.c', 'connections/report.c', 'connections/side.c', 'harness.c', 'network.c', 'packet_peer.c',
   '../dataplane/kernel/load/object.c', '../dataplane/kernel/load/object_overlay6.c', '../dataplane/machine/rtnl.c',
-  driver_skeleton, bpf_skeletons, dependencies: connections_deps))
+  '../dataplane/kernel/apply/route_marks.c', driver_skeleton, bpf_skeletons, dependencies: connections_deps))
 # Installed programs find each other by relative paths, so that a DESTDIR works too.
 bench_libexec = get_option('libexecdir') / 'fairlead-bench'
 bench_scripts = get_option('datadir') / 'fairlead-bench'

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "bpf/slots.h"
+#include "dataplane/kernel/apply/route_marks.h"
 #include "dataplane/kernel/load/sizes.h"
 #include "lbtables/director/director.h"
 #include "perf/harness.h"
@@ -151,6 +152,8 @@ int packet_director_fill(struct packet_bed *bed)
 		err = director_set_config(&bed->director.tables.director, &director);
 	if (!err)
 		err = add_services(bed);
+	if (!err)
+		err = route_marks_write(bpf_map__fd(bed->xdp->maps.fl_route_marks));
 	return err;
 }
 

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 
 #include "control/base/nanoseconds.h"
+#include "dataplane/kernel/apply/route_marks.h"
 #include "dataplane/kernel/load/entries.h"
 #include "dataplane/kernel/load/sizes.h"
 #include "lbtables/director/director.h"
@@ -190,6 +191,8 @@ int node_open(struct node *node, const struct side_plan *side, const struct benc
 		err = write_config(node, side, writer);
 	if (!err)
 		err = write_service(node, side, c, writer);
+	if (!err)
+		err = route_marks_write(node->maps.fd[XDP_MAP_ROUTE_MARKS]);
 	tables_close(writer);
 	node->xdp = object_program(&node->objects[OBJECT_xdp], FL_PROGRAM_XDP);
 	node->tc = object_program(&node->objects[OBJECT_tc], FL_PROGRAM_UPLINK);
