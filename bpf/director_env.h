@@ -24,7 +24,8 @@ lb_inline uint32_t fl_director_tick(void)
 	}
 	return s->tick;
 }
-#define LB_ENV_TICK(env) fl_director_tick()
+#define LB_ENV_TICK(env)     fl_director_tick()
+#define LB_ENV_SCRATCH(name) struct lb_directed *name = &FL_CPU(directed)->d
 
 /* The tuple has no source, so that it fits no connection. */
 lb_global int fl_listens(LB_ENV_HOOK *hook, const struct lb_addr6 *addr6, uint32_t addr_be, uint32_t port_be, uint32_t udp)
@@ -105,6 +106,14 @@ lb_inline uint64_t *lb_env_server_load(struct lb_env *env, uint32_t id)
 	const struct lb_director *director = lb_env_director(env);
 
 	return director ? FL_LOOKUP(fl_server_loads, lb_load_place(director, id)) : (uint64_t *)0;
+}
+lb_inline struct lb_lease_bucket *lb_env_leases(struct lb_env *env, uint32_t number)
+{
+	const struct lb_director *director = lb_env_director(env);
+
+	if (!director)
+		return (struct lb_lease_bucket *)0;
+	return FL_LOOKUP(fl_leases, number & (lb_lease_buckets(director->group_mask + 1) - 1));
 }
 lb_inline uint32_t lb_env_cell(struct lb_env *env, uint32_t index)
 {

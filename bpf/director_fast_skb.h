@@ -6,8 +6,7 @@
 #include "bpf/skb.h"
 #include "lbtables/director/lb_direct_syn.h"
 
-enum { FL_SKB_UNDECIDED = -17 }; /* no action of tc */
-enum { FL_CB_SYN = 1 };          /* in skb->cb, for FL_STAGE_DIRECTOR: this CPU's scratch is ready for lb_direct_syn */
+enum { FL_CB_SYN = 1 }; /* in skb->cb, for FL_STAGE_DIRECTOR: this CPU's scratch is ready for lb_direct_syn */
 
 /*
  * fl_skb_checksum with one call, for a plain packet. An open checksum (CHECKSUM_PARTIAL) covers no ports yet. The helper shows

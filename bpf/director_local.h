@@ -3,7 +3,7 @@
 #define FL_BPF_DIRECTOR_LOCAL_H
 /* The replies of servers that are programs of the node itself. */
 #include "bpf/calls.h"
-#include "bpf/director.h"
+#include "bpf/director_skb.h"
 #include "bpf/skb.h"
 
 /* at: where the IP header is. */
@@ -20,7 +20,7 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 		return TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, forwarded, &p, &s->d))
-		return TC_ACT_UNSPEC;
+		return fl_skb_untranslated();
 	lb_direct_forward(&env, &p, &s->d, true, 0, &v);
 	if (v.l4_check)
 		v.l4_check = (uint16_t)(v.l4_check + at - LB_ETH_LEN);

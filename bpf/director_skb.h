@@ -214,6 +214,15 @@ static __always_inline int fl_drop_or_hold(struct __sk_buff *skb, uint32_t reaso
 	return (int)bpf_redirect(cutter->out, 0);
 }
 
+/* For a packet at egress that lb_direct_local_reply has not taken. */
+static __always_inline int fl_skb_untranslated(void)
+{
+	if (FL_CPU(directed)->d.reason != LB_REASON_DROP_NO_REPLY)
+		return TC_ACT_UNSPEC;
+	lb_env_count(&(struct lb_env){0}, LB_REASON_DROP_NO_REPLY);
+	return TC_ACT_STOLEN; /* a drop would fail the server's send */
+}
+
 /* An IPv4 frame that is not forwarded. */
 static __always_inline int fl_skb_direct_refuse(struct __sk_buff *skb, int action)
 {

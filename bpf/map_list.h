@@ -137,6 +137,8 @@ struct fl_encryption_status {
 	X(SERVERS, fl_servers, TABLE, uint32_t, struct lb_server, LB_SERVERS_MAX, GROWS(SERVERS, BYTES), ALWAYS) \
 	X(TAGS, fl_tags, TABLE, uint32_t, uint64_t, LB_CONN_GROUPS_DEFAULT, GROWS(CONNS, FLOWS), LARGE) \
 	X(CONNS, fl_conns, TABLE, uint32_t, struct lb_conn, FL_CONN_ENTRIES, GROWS(CONNS, FLOWS), LARGE_AWAKE) \
+	X(LEASES, fl_leases, TABLE, uint32_t, struct lb_lease_bucket, LB_CONN_GROUPS_DEFAULT / 2, GROWS(CONNS, FLOWS), \
+	  LARGE_AWAKE) \
 	X(SERVER_LOADS, fl_server_loads, TABLE, uint32_t, uint64_t, LB_SERVERS_MAX, RENEWED(CONNS, FLOWS), ALWAYS) \
 	X(DIRECTOR, fl_director, TABLE, uint32_t, struct lb_director, 1, RENEWED(CONNS, BYTES), ALWAYS) \
 	X(DIRECTOR_STATE, fl_director_state, TABLE, uint32_t, struct lb_director_state, 1, KEPT, ALWAYS) \

@@ -88,6 +88,7 @@ static void *copy_of_groups(const struct lb_director_tables *t, const void *tabl
 static bool copy_director(struct lb_director_tables *t)
 {
 	const struct lb_director_tables live = *t;
+	const size_t lease_bytes = lb_lease_buckets(live.groups) * sizeof(*live.leases);
 
 	if (!live.director)
 		return true;
@@ -98,8 +99,9 @@ static bool copy_director(struct lb_director_tables *t)
 	t->loads = copy_of(live.loads, LB_SERVERS_MAX * sizeof(*live.loads));
 	t->tags = copy_of(live.tags, live.groups * sizeof(*live.tags));
 	t->conns = copy_of_groups(t, live.conns, sizeof(*live.conns));
+	t->leases = live.leases ? copy_of(live.leases, lease_bytes) : calloc(1, lease_bytes);
 	t->ipv6.conns = live.ipv6.conns ? copy_of_groups(t, live.ipv6.conns, sizeof(*live.ipv6.conns)) : NULL;
-	return t->director && t->state && t->pools && t->servers && t->loads && t->tags && t->conns &&
+	return t->director && t->state && t->pools && t->servers && t->loads && t->tags && t->conns && t->leases &&
 	       !t->ipv6.conns == !live.ipv6.conns;
 }
 
@@ -112,6 +114,7 @@ static void free_director(struct lb_director_tables *t)
 	free(t->loads);
 	free(t->tags);
 	free(t->conns);
+	free(t->leases);
 	free(t->ipv6.conns);
 }
 

@@ -36,6 +36,7 @@ static void lay_out_director(struct lb_director_tables *d, struct table_memory *
 	TAKE(d->loads, LB_SERVERS_MAX);
 	TAKE(d->tags, d->groups);
 	TAKE(d->conns, (size_t)d->groups * LB_CONN_WAYS);
+	TAKE(d->leases, lb_lease_buckets(d->groups));
 	TAKE(d->ipv6.pools, LB_POOLS_MAX);
 	TAKE(d->ipv6.servers, LB_SERVERS_MAX);
 	TAKE(d->ipv6.conns, (size_t)d->groups * LB_CONN_WAYS);

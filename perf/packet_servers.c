@@ -152,6 +152,7 @@ static int prepare(struct packet_bed *bed, const struct packet_case *c, uint32_t
 
 	memset(t->tags, 0, t->groups * sizeof(*t->tags));
 	memset(t->conns, 0, (size_t)t->groups * LB_CONN_WAYS * sizeof(*t->conns));
+	memset(t->leases, 0, lb_lease_buckets(t->groups) * sizeof(*t->leases));
 	memset(t->loads, 0, LB_SERVERS_MAX * sizeof(*t->loads));
 	err = send_all(bed, c, port, LB_TCP_SYN, flows);
 	for (struct lb_conn *entry = t->conns; entry < conns_end(t); entry++) /* as their handshakes would */

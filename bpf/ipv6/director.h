@@ -7,7 +7,7 @@
  */
 #include "bpf/director.h"
 #include "bpf/ipv6/common.h"
-#include "lbtables/director/lb_direct6_write.h"
+#include "lbtables/director/lb_direct6_fast.h"
 
 #if LB_ENV_SKB
 #include "bpf/director_skb.h"

@@ -201,6 +201,49 @@ lb_global int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 	}
 }
 
+/* As fl_direct_fast_skb, for an IPv6 frame with the node's MAC. */
+lb_global int fl_direct6_fast_skb(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	const struct lb_frame frame = fl_skb_pulled(skb);
+	struct bpf_redir_neigh next = {.nh_family = FL_AF_INET6};
+	struct lb_env env = {.segment = skb->gso_size};
+	struct lb_directed6 *d6 = FL_CPU(directed6);
+	const struct lb_server *server;
+	const struct lb_addr6 *gateway;
+	struct lb_verdict v = {0};
+	struct lb_directed d;
+	uint32_t ifindex;
+	int action;
+
+	if (!config || !director || (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_OUTGOING)) || config->sample_mask)
+		return FL_SKB_UNDECIDED;
+	action = lb_direct6_fast(&env, config, director, &frame, &d, d6, &server);
+	if (action == LB_DIRECT_TO_SERVER) {
+		const struct lb_server6 *route = lb_env_server6(&env, lb_conn_server(d.flow.conn.word));
+
+		if (!route || (lb_read_once(&server->hop) & LB_HOP_ASKS))
+			return FL_SKB_UNDECIDED;
+		ifindex = server->ifindex;
+		gateway = &route->gateway;
+	} else if (action == LB_DIRECT_TO_CLIENT) {
+		const uint32_t length = lb_longest(env.segment, &frame) - LB_ETH_LEN;
+		const struct fl_route6 *route = fl_route6_of(skb, &d6->from, &d6->to, d.flow.conn.to_ports, length);
+
+		if (!route)
+			return FL_SKB_UNDECIDED;
+		ifindex = route->ifindex;
+		gateway = &route->gateway;
+	} else {
+		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : FL_SKB_UNDECIDED;
+	}
+	__builtin_memcpy(next.ipv6_nh, gateway, sizeof(next.ipv6_nh));
+	bpf_csum_update(skb, lb_direct6_forward_fast(&env, frame.data, &d, d6, &v));
+	fl_skb_checksum(skb, &v);
+	return (int)bpf_redirect_neigh(ifindex, &next, sizeof(next), 0);
+}
+
 /* An action of tc, or FL_NOT_DIRECTED. */
 static __always_inline int fl_skb_direct6_ipv6(struct __sk_buff *skb)
 {
@@ -216,6 +259,9 @@ static __always_inline int fl_skb_direct6_ipv6(struct __sk_buff *skb)
 	fl_skb_frame(skb, &frame);
 	if (fl_mark_read(&frame, 0, config) || (skb->vlan_tci & FL_VLAN_ID))
 		return FL_NOT_DIRECTED;
+	action = skb->pkt_type == FL_PACKET_HOST ? fl_direct6_fast_skb(skb) : FL_SKB_UNDECIDED;
+	if (action != FL_SKB_UNDECIDED)
+		return action;
 	if ((config->flags & LB_CONFIG_IPSEC) && fl_ipsec6_arrived(skb))
 		return TC_ACT_UNSPEC;
 	if (!lb_parse6(&(struct lb_env){0}, skb, LB_ETH_LEN, false))
@@ -262,8 +308,11 @@ int fl_local6(struct __sk_buff *skb)
 	struct lb_frame frame;
 
 	fl_skb_frame(skb, &frame);
-	if (lb_parse6(&(struct lb_env){0}, skb, at, false) && fl_local6_find(skb, at))
-		fl_direct6_write_ipv6(skb, at, 0);
+	if (!lb_parse6(&(struct lb_env){0}, skb, at, false))
+		return TC_ACT_UNSPEC;
+	if (!fl_local6_find(skb, at))
+		return fl_skb_untranslated();
+	fl_direct6_write_ipv6(skb, at, 0);
 	return TC_ACT_UNSPEC;
 }
 

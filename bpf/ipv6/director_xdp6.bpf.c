@@ -108,6 +108,43 @@ static __always_inline bool fl_is_addressed(const struct xdp_md *ctx)
 	return director && data + LB_ETH_LEN <= (const uint8_t *)(long)ctx->data_end && lb_load_mac(data) == director->mac;
 }
 
+/* As fl_direct_fast, for an IPv6 frame. */
+lb_global int fl_direct6_fast(struct xdp_md *ctx)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	const struct lb_frame frame = FL_DIRECT6_FRAME(ctx);
+	struct lb_directed6 *d6 = FL_CPU(directed6);
+	const struct lb_server *server;
+	struct lb_env env = {0};
+	struct lb_directed d;
+	int action;
+
+	if (!config || !director || (config->flags & LB_CONFIG_OUTGOING) || config->sample_mask)
+		return LB_DIRECT_UNDECIDED;
+	action = lb_direct6_fast(&env, config, director, &frame, &d, d6, &server);
+	if (action == LB_DIRECT_TO_SERVER) {
+		const uint64_t hop = lb_read_once(&server->hop);
+
+		if (!(hop & LB_HOP_UPLINK))
+			return XDP_PASS;
+		lb_direct_write_ethernet(frame.data, director, hop);
+		lb_store16(frame.data + LB_ETH_TYPE, LB_ETHERTYPE_IPV6_BE);
+	} else if (action == LB_DIRECT_TO_CLIENT) {
+		const uint32_t length = lb_direct6_fast_payload(frame.data) + LB_IP6_LEN;
+		const struct fl_route6 *route = fl_route6_of(ctx, &d6->from, &d6->to, d.flow.conn.to_ports, length);
+
+		if (!route || route->ifindex != config->uplink_ifindex)
+			return XDP_PASS;
+		lb_copy_mac(frame.data, route->macs);
+		lb_copy_mac(frame.data + LB_ETH_SOURCE, route->macs + LB_ETH_SOURCE);
+	} else {
+		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : LB_DIRECT_UNDECIDED;
+	}
+	lb_direct6_forward_fast(&env, frame.data, &d, d6, &(struct lb_verdict){0});
+	return fl_xmit(config, ctx->ingress_ifindex);
+}
+
 /* An action of XDP, or FL_NOT_DIRECTED. */
 static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
 {
@@ -119,6 +156,9 @@ static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
 		return XDP_PASS;
 	if (lb_load16(data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV6_BE)
 		return fl_direct6_act(ctx, fl_direct6_open(ctx, fl_direct6_resume(ctx, 0), 0), false);
+	action = fl_direct6_fast(ctx);
+	if (action != LB_DIRECT_UNDECIDED)
+		return action;
 	action = fl_direct6_parse(ctx);
 	if (action)
 		return action;

@@ -134,6 +134,10 @@ static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAM
 	x.frame = burst_frame_of(m);
 	if (x.frame.end - x.frame.data < LB_ETH_LEN || (burst_leaves_fragments(f) && lb_is_fragment_at(&x.frame, 0)))
 		return false;
+#if BURST_DIRECTS6
+	if (lb_load16(x.frame.data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE)
+		return BURST_NAME(direct6)(f, m, 0, done);
+#endif
 	x.p = (struct lb_ip){0};
 	if (syn.ring) {
 		lb_direct_syn_describe(&f->env, &x.frame, syn, &x.d);
@@ -151,8 +155,6 @@ static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAM
 #if BURST_DIRECTS6
 	if (action == LB_DIRECT_IPV6)
 		return BURST_NAME(direct6)(f, m, lb_direct_picked(&x.d), done);
-	if (lb_load16(x.frame.data + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE)
-		return BURST_NAME(direct6)(f, m, 0, done);
 #endif
 	if (action == LB_DIRECT_TO_SERVER)
 		to_server(f, &x, &x.p, lb_env_server(&f->env, lb_conn_server(x.d.flow.conn.word)), false, done);

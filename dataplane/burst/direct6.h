@@ -5,7 +5,7 @@
 #define LB_ENV_DIRECTED6(env) ((env)->directed6)
 #include "dataplane/burst/director_env.h"
 /* after the accessors */
-#include "lbtables/director/lb_direct6_write.h"
+#include "lbtables/director/lb_direct6_fast.h"
 #include "lbtables/mesh/lb_uplink6.h"
 
 /* False: the frame has been dropped. */
@@ -88,14 +88,47 @@ static void refuse(struct forwarder *f, struct directed *x, int action, struct f
 	}
 }
 
-bool BURST_NAME(direct6)(struct forwarder *f, BURST_FRAME *m, uint32_t picked, struct forwarded *done)
+/* For an IPv6 frame. False: it needs more than the fast path has. */
+static bool direct_fast(struct forwarder *f, BURST_FRAME *m, struct forwarded *done)
+{
+	const struct lb_director *director = lb_env_director(&f->env);
+	const struct lb_frame frame = burst_frame_of(m);
+	struct lb_directed6 *d6 = f->env.directed6;
+	const struct lb_server *server = NULL;
+	const struct next_hop *hop;
+	struct lb_directed d;
+	struct lb_verdict v;
+	const int action = lb_direct6_fast(&f->env, lb_env_config(&f->env), director, &frame, &d, d6, &server);
+
+	if (action == LB_DIRECT_TO_SERVER) {
+		const uint64_t server_hop = lb_read_once(&server->hop);
+
+		if (!(server_hop & LB_HOP_UPLINK))
+			return false;
+		lb_direct6_forward_fast(&f->env, frame.data, &d, d6, &v);
+		lb_direct_write_ethernet(frame.data, director, server_hop);
+		lb_store16(frame.data + LB_ETH_TYPE, LB_ETHERTYPE_IPV6_BE);
+		burst_send(m, LB_REASON_SERVER_REQUEST, done);
+		return true;
+	}
+	if (action != LB_DIRECT_TO_CLIENT)
+		return false;
+	hop = burst_find_hop6(f, &d6->to);
+	if (frame.length > direct_reply_mtu(f, hop) + LB_ETH_LEN)
+		return false;
+	lb_direct6_forward_fast(&f->env, frame.data, &d, d6, &v);
+	burst_send_by6(f, m, hop, &d6->to, LB_REASON_SERVER_REPLY, done);
+	return true;
+}
+
+/* False: the frame is not the director's. */
+static __attribute__((noinline)) bool direct_any(struct forwarder *f, BURST_FRAME *m, uint32_t picked, struct forwarded *done)
 {
 	struct directed x = {.m = m, .frame = burst_frame_of(m)};
-	struct lb_directed6 d6 = {0};
 	struct lb_env *env = &f->env;
 	int action;
 
-	env->directed6 = &d6;
+	*env->directed6 = (struct lb_directed6){0};
 	if (lb_is_ipv6_frame(&x.frame)) {
 		lb_parse6(env, &x.frame, LB_ETH_LEN, false);
 		action =
@@ -119,7 +152,18 @@ bool BURST_NAME(direct6)(struct forwarder *f, BURST_FRAME *m, uint32_t picked, s
 		to_server(f, &x, done);
 	else if (action != LB_DIRECT_TO_CLIENT && action != LB_DIRECT_SKIP)
 		refuse(f, &x, action, done);
-	env->directed6 = NULL;
 	return action != LB_DIRECT_SKIP;
+}
+
+bool BURST_NAME(direct6)(struct forwarder *f, BURST_FRAME *m, uint32_t picked, struct forwarded *done)
+{
+	const struct lb_frame frame = burst_frame_of(m);
+	struct lb_directed6 d6;
+	bool is_directed;
+
+	f->env.directed6 = &d6;
+	is_directed = (lb_is_ipv6_frame(&frame) && direct_fast(f, m, done)) || direct_any(f, m, picked, done);
+	f->env.directed6 = NULL;
+	return is_directed;
 }
 #endif

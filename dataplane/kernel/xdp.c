@@ -427,7 +427,7 @@ static void unreserve(const char *pin_dir)
 
 	if (!dp)
 		return;
-	if (!xdp_maps_open(&dp->maps, pin_dir, XDP_MAPS_WRITE, NULL)) { /* a writer's: not all of the big ones */
+	if (!xdp_maps_open(&dp->maps, pin_dir, XDP_MAPS_GLANCE, NULL)) {
 		reserve_published_ports(&dp->maps.tables, dp->reserved);
 		servers_reserve(&dp->maps.tables.director, dp->reserved);
 		reserve_ports(dp->reserved, none, NULL);

@@ -22,7 +22,7 @@ struct lb_env {
 #define LB_ENV_DIRECTOR(env) ((env)->tables)
 #include "lbtables/director/lb_director_env_tables.h"
 /* after the accessors */
-#include "lbtables/director/lb_conn.h"
+#include "lbtables/director/lb_conn_insert.h"
 
 enum {
 	SWEEP_NS = 900 * 1000 * 1000, /* the caller's timer is a second */
@@ -74,12 +74,9 @@ static bool read_misplaced(struct lb_env *env, struct move *m, struct lb_conn6 *
 /* As lb_conn_insert, which would take the original for a rival. False: both groups are full. */
 static bool write_copy(struct lb_env *env, struct lb_lookup *l, const struct lb_conn6 *whole)
 {
-	int claim = LB_CLAIM_RACE;
 	struct lb_conn *entry;
 
-	for (int i = 0; i < LB_CONN_TRIES && claim == LB_CLAIM_RACE; i++)
-		claim = lb_conn_claim_again(env, l);
-	if (claim != LB_CLAIMED)
+	if (!lb_conn_make_room(env, l))
 		return false;
 	entry = &env->tables->conns[l->index];
 	lb_server_load_add(env, l->conn.word, lb_conn_load(l->conn.word));
@@ -108,7 +105,7 @@ static uint64_t catch_up(struct lb_env *env, const struct move *m)
 		lb_conn_remove(env, copy.index, m->copy.conn.word);
 	else if (lb_conn_server(original) == lb_conn_server(copy.conn.word))
 		lb_conn_touch(env, &copy, (uint32_t)((original > copy.conn.word ? original : copy.conn.word) >> 32),
-			      original & STATES);
+			      original & (STATES | LB_CONN_FINISHED));
 	return original;
 }
 

@@ -28,7 +28,7 @@ static enum urgency urgency_of_new(uint64_t word, int32_t idle, bool was_met, bo
 /* Such a flow ends with its reply, so only one that awaits it at a handover is worth a copy. */
 static enum urgency urgency_of_counted(uint64_t word, int32_t idle, enum copies_occasion occasion)
 {
-	if (occasion == COPIES_ROUTINE || (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)) || idle > LB_TICKS_COPY)
+	if (occasion == COPIES_ROUTINE || (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY | LB_CONN_NO_REPLY)) || idle > LB_TICKS_COPY)
 		return NOT_DUE;
 	return WITHOUT_HANDSHAKE;
 }

@@ -53,7 +53,7 @@ static bool set_entry(struct lb_env *env, struct entry *e, uint64_t tick, uint32
 
 	if ((old & LB_CONN_ONE_WAY) && (state & LB_CONN_CLOSING)) /* for lb_direct_may_be_stale */
 		state |= LB_CONN_DORMANT;
-	e->conn.word = tick << 32 | ((uint32_t)old & ~(uint32_t)(COPY_STATES | LB_CONN_AWAITED)) | state;
+	e->conn.word = tick << 32 | ((uint32_t)old & ~(COPY_STATES | LB_CONN_AWAITED | LB_CONN_FINISHED)) | state;
 	if (!__sync_bool_compare_and_swap(&env->tables->conns[e->index].word, old, e->conn.word))
 		return false;
 	lb_server_load_add(env, old, lb_conn_load(e->conn.word) - lb_conn_load(old));
@@ -171,6 +171,9 @@ static bool take_state(struct import *i, struct entry *held, uint32_t state, boo
 
 	if (!(state & LB_CONN_ESTABLISHED))
 		copy_add_handshake(&i->env, i->copy, &i->in);
+	/* The sender has the TIME-WAIT of its port. Entries that rested here too would fill a standby's table. */
+	if ((state & LB_CONN_FINS) == LB_CONN_FINS && (is_senders(i, held) || (held->conn.word & LB_CONN_FINISHED)))
+		state |= LB_CONN_FINISHED;
 	if (!set_flow(&i->env, held, later->conn.word >> 32, state))
 		return false;
 	i->in.index = held->index;

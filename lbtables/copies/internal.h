@@ -45,7 +45,7 @@ static inline bool is_closed(uint64_t word)
 /* Zeros for an entry of a kind that is never copied. */
 static inline struct copy_note note_for(const struct lb_conn *conn)
 {
-	const uint64_t word = conn->word, rest = (word & (0xffff0000 | LB_CONN_KIND)) ^ ((uint64_t)conn->to_ports << 32);
+	const uint64_t word = conn->word, rest = (word & (0x7fff0000 | LB_CONN_KIND)) ^ ((uint64_t)conn->to_ports << 32);
 	const uint64_t hash = (conn->addrs ^ (conn->to_addrs + conn->ports) * 0xbf58476d1ce4e5b9ULL ^ rest) * 0x9e3779b97f4a7c15ULL;
 	const uint32_t state = state_of(word);
 

@@ -12,7 +12,7 @@ struct lb_env {
 #define LB_ENV_DIRECTOR(env)  ((env)->tables)
 #include "lbtables/director/lb_director_env_tables.h"
 /* after the accessors */
-#include "lbtables/director/lb_conn.h"
+#include "lbtables/director/lb_conn_insert.h"
 
 struct entry {
 	struct lb_conn conn;

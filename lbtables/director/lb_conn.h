@@ -211,14 +211,30 @@ lb_inline uint64_t lb_conn_candidates(struct lb_env *env, const struct lb_direct
 	return tags ? lb_tags_match(lb_read_once(tags), lb_conn_tag(hash)) : 0;
 }
 
-/* True: found, expired or not. Most misses end at the tags, without a call. */
-lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
+/* Searches for l->hash. Most misses end at the tags, without a call. */
+lb_inline bool lb_conn_find_away(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
 {
-	if (lb_conn_at_home(env, director, l))
-		return true;
 	return (lb_conn_candidates(env, director, l->hash, 0) | lb_conn_candidates(env, director, l->hash, 1) |
 		LB_ENV_OLD_GROUPS(env)) &&
 	       lb_conn_find_by_tag(env, l);
+}
+
+/* True: found, expired or not. */
+lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
+{
+	return lb_conn_at_home(env, director, l) || lb_conn_find_away(env, director, l);
+}
+
+/* The same for a key that is probably about to be added. It starts to load the key's home, for BPF has no prefetch. */
+lb_inline bool lb_conn_lookup_new(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
+{
+	const uint64_t hash = lb_conn_hash(director, &l->conn);
+	const struct lb_conn *home = lb_env_conn(env, lb_conn_group(director, hash, 0) * LB_CONN_WAYS + lb_conn_home(hash));
+
+	l->hash = hash;
+	if (home)
+		(void)lb_read_once(&home->word);
+	return lb_conn_find_away(env, director, l);
 }
 
 /* The same, for paths that few packets take. It ends the deepest chains of calls, so in BPF it calls no function. */
@@ -261,213 +277,6 @@ lb_cold int lb_conn_remove(struct lb_env *env, uint32_t index, uint64_t word)
 	return 1;
 }
 
-/* With so many half-open flows among a key's 16 entries there is a SYN flood, and the oldest of them gives way at any age. */
-enum { LB_CONN_FLOODED = 6 };
-/* In a rank. A half-open flow that is not ready has no more than LB_TICKS_SETTLED above them. */
-enum { LB_RANK_HALF_OPEN_BIT = 31, LB_RANK_INDEX = INT32_MAX };
-
-/* How readily the entry at index gives way to a new one, above its index: mostly for how long it has been ready. 0: it is not. */
-lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const struct lb_conn *added)
-{
-	const struct lb_conn *entry = env && added ? lb_env_conn(env, index) : (const struct lb_conn *)0;
-	struct lb_conn conn = {.word = entry ? lb_acquire(entry, word) : 0};
-	const int32_t idle = entry ? lb_conn_idle(conn.word, (uint32_t)(added->word >> 32)) : 0;
-	int32_t timeout, overdue;
-	uint32_t has_lease;
-
-	if (!entry || !conn.word)
-		return 0;
-	conn.addrs = lb_read_once(&entry->addrs);
-	conn.ports = lb_read_once32(&entry->ports);
-	conn.to_addrs = lb_read_once(&entry->to_addrs);
-	conn.to_ports = lb_read_once32(&entry->to_ports);
-	if (conn.to_ports == lb_swap_ports(added->ports) && conn.to_addrs == lb_swap_addrs(added->addrs) && idle <= 0)
-		return 0; /* the new flow's own entry for replies */
-	index |= (uint32_t)lb_conn_is_half_open(conn.word) << LB_RANK_HALF_OPEN_BIT;
-	has_lease = lb_conn_has_lease(&conn);
-	__asm__ __volatile__("" : "+r"(has_lease)); /* one stack slot, not one for each field */
-	timeout = lb_conn_timeout(env, conn.addrs, conn.word);
-	overdue = idle - lb_conn_yields_entry(conn.word, has_lease, timeout);
-	if (overdue < 0)
-		return lb_conn_is_half_open(conn.word) ? (idle > 0 ? 2ULL : 1ULL) << 32 | index : 0;
-	/* These go first. Of a closed connection only the reply's entry is still needed: it lets the source port rest. */
-	if (lb_conn_is_half_open(conn.word) || (conn.word & LB_CONN_RECORD) == LB_CONN_RECORD ||
-	    (conn.word & (LB_CONN_FINS | LB_CONN_REPLY)) == LB_CONN_FINS)
-		overdue += LB_TICKS_REST;
-	if (idle >= timeout)
-		overdue = 1 << 30;
-	else if (idle >= LB_TICKS_REST && lb_conn_lingers(conn.word))
-		overdue += 1 << 29;
-	return ((uint64_t)overdue + 1 + LB_TICKS_SETTLED) << 32 | index;
-}
-
-/* The greater one, without a branch for the verifier to follow. */
-lb_inline uint64_t lb_rank_max(uint64_t best, uint64_t rank)
-{
-	uint64_t higher = (uint64_t)((int64_t)(best - rank) >> 63);
-
-	__asm__ __volatile__("" : "+r"(higher));
-	return best + ((rank - best) & higher);
-}
-
-/* Frees one entry in the two groups of a new one. False: none gives way. */
-lb_inline bool lb_conn_evict(struct lb_env *env, const struct lb_lookup *l)
-{
-	const struct lb_director *director = lb_env_director(env);
-	uint64_t best = 0, half_open = 0, count = 0, word;
-	const struct lb_conn *entry;
-
-	if (!director)
-		return 0;
-	LB_NO_UNROLL
-	for (uint32_t i = 0; i < 2 * LB_CONN_WAYS; i++) {
-		const uint32_t index = lb_conn_group(director, l->hash, i / LB_CONN_WAYS) * LB_CONN_WAYS + i % LB_CONN_WAYS;
-		const uint64_t rank = lb_conn_victim_rank(env, index, &l->conn);
-		uint64_t is_half_open = (uint64_t)((int64_t)(rank << (63 - LB_RANK_HALF_OPEN_BIT)) >> 63);
-
-		__asm__ __volatile__("" : "+r"(is_half_open));
-		best = lb_rank_max(best, rank);
-		half_open = lb_rank_max(half_open, rank & is_half_open);
-		count -= is_half_open;
-	}
-	if (lb_conn_group(director, l->hash, 0) == lb_conn_group(director, l->hash, 1)) /* each entry was counted twice */
-		count /= 2;
-	if (count >= LB_CONN_FLOODED && best >> 32 < 1 << 30)
-		best = half_open;
-	entry = best ? lb_env_conn(env, best & LB_RANK_INDEX) : (const struct lb_conn *)0;
-	word = entry ? lb_read_once(&entry->word) : 0;
-	/* Another CPU may have used the entry since it was ranked. */
-	if (lb_conn_idle(word, (uint32_t)(l->conn.word >> 32)) < LB_TICKS_SETTLED &&
-	    (count < LB_CONN_FLOODED || !lb_conn_is_half_open(word)))
-		return false;
-	return lb_conn_remove(env, best & LB_RANK_INDEX, word);
-}
-
-enum lb_claim { LB_CLAIMED, LB_CLAIM_RACE, LB_CLAIM_FULL };
-
-/* Takes a free tag for l->hash, and sets l->index. */
-lb_inline int lb_conn_claim(struct lb_env *env, struct lb_lookup *l)
-{
-	const struct lb_director *director = lb_env_director(env);
-	uint32_t group, way;
-	uint64_t *tags, old, vacant, home;
-
-	if (!director)
-		return LB_CLAIM_FULL;
-	group = lb_conn_group(director, l->hash, 0);
-	tags = lb_env_tags(env, group);
-	old = tags ? lb_read_once(tags) : ~0ULL;
-	if (lb_tags_used(old) >= LB_CONN_CROWDED) {
-		const uint32_t second = lb_conn_group(director, l->hash, 1);
-		uint64_t *second_tags = lb_env_tags(env, second);
-		const uint64_t second_old = second_tags ? lb_read_once(second_tags) : ~0ULL;
-
-		if (lb_tags_used(second_old) < lb_tags_used(old)) {
-			group = second;
-			tags = second_tags;
-			old = second_old;
-		}
-	}
-	vacant = ~old & LB_BYTES(0x80);
-	if (!tags || !vacant)
-		return LB_CLAIM_FULL;
-	way = lb_conn_home(l->hash);
-	home = vacant & 0x8080ULL << (way / 2 * 16);
-	if (!(vacant >> (way * 8) & 0x80))
-		way = lb_tags_way(home ? home : vacant);
-	l->index = group * LB_CONN_WAYS + way;
-	return __sync_val_compare_and_swap(tags, old, old | lb_conn_tag(l->hash) << (way * 8)) == old ? LB_CLAIMED : LB_CLAIM_RACE;
-}
-
-/* The same after a failure. If the groups are full and no entry gives way, it is LB_CLAIM_FULL. */
-lb_cold int lb_conn_claim_again(struct lb_env *env, struct lb_lookup *l)
-{
-	const int claim = env && l ? lb_conn_claim(env, l) : LB_CLAIM_FULL;
-
-	if (claim == LB_CLAIM_FULL && env && l && lb_conn_evict(env, l))
-		return LB_CLAIM_RACE;
-	return claim;
-}
-
-/*
- * Does another entry of this group have l's key, or l's tag and no word yet? Two CPUs may insert one key at once. Each
- * claims its tag before it checks, so at least one sees the other, and gives up before any lookup can find its entry.
- * The claim is fully ordered, and an entry's address depends on the tags.
- */
-lb_cold int lb_conn_has_rival(struct lb_env *env, const struct lb_lookup *l, uint32_t group)
-{
-	const uint64_t *tags = env && l ? lb_env_tags(env, group) : (const uint64_t *)0;
-	uint64_t match = tags ? lb_tags_match(lb_read_once(tags), lb_conn_tag(l->hash)) : 0;
-
-	LB_NO_UNROLL
-	for (int i = 0; tags && i < LB_CONN_WAYS && match; i++, match &= match - 1) {
-		const uint32_t index = group * LB_CONN_WAYS + lb_tags_way(match);
-		const struct lb_conn *entry = index != l->index ? lb_env_conn(env, index) : (const struct lb_conn *)0;
-		uint64_t word;
-
-		if (!entry)
-			continue;
-		word = lb_acquire(entry, word);
-		if (!word || (!((word ^ l->conn.word) & LB_CONN_KIND) && lb_conn_has_key(entry, &l->conn)))
-			return 1;
-	}
-	return 0;
-}
-
-lb_inline bool lb_conn_is_contested(struct lb_env *env, const struct lb_lookup *l)
-{
-	const struct lb_director *director = lb_env_director(env);
-
-	if (!director || lb_conn_has_rival(env, l, lb_conn_group(director, l->hash, 0)) ||
-	    lb_conn_has_rival(env, l, lb_conn_group(director, l->hash, 1)))
-		return true;
-	for (uint32_t old = LB_ENV_OLD_GROUPS(env); old; old &= old - 1)
-		for (uint32_t choice = 0; choice < 2; choice++)
-			if (lb_conn_has_rival(env, l, lb_conn_group_by((old & (0 - old)) - 1, l->hash, choice)))
-				return true;
-	return false;
-}
-
-/* Writes a claimed entry. The load comes first, because an atomic instruction would wait for the stores' cache miss. */
-lb_inline void lb_conn_fill(struct lb_env *env, struct lb_conn *entry, const struct lb_lookup *l)
-{
-	lb_server_load_add(env, l->conn.word, lb_conn_load(l->conn.word));
-	lb_write_once(&entry->addrs, l->conn.addrs);
-	lb_write_once32(&entry->ports, l->conn.ports);
-	lb_fence(env); /* a reader that sees the new translation sees the new key */
-	lb_write_once32(&entry->to_ports, l->conn.to_ports);
-	lb_write_once(&entry->to_addrs, l->conn.to_addrs);
-	lb_conn_write6(env, l);
-	lb_release(&entry->word, l->conn.word);
-}
-
-/* Adds l->conn, after lb_conn_find has missed it. Returns enum lb_claim; LB_CLAIM_RACE only for a reply's entry. */
-lb_cold int lb_conn_insert(struct lb_env *env, struct lb_lookup *l)
-{
-	struct lb_conn *entry;
-	int claim;
-
-	if (!env || !l)
-		return LB_CLAIM_FULL;
-	claim = lb_conn_claim(env, l) == LB_CLAIMED ? LB_CLAIMED : LB_CLAIM_RACE;
-	/* As a loop it has a shape that Linux 6.1 refuses (tests/lint/bpf_stack_test.py). */
-#pragma GCC unroll 8
-	for (int i = 0; i < LB_CONN_TRIES; i++)
-		if (claim == LB_CLAIM_RACE)
-			claim = lb_conn_claim_again(env, l);
-	if (claim != LB_CLAIMED)
-		return LB_CLAIM_FULL;
-	if ((l->conn.word & LB_CONN_REPLY) && lb_conn_is_contested(env, l)) {
-		lb_conn_free_tag(env, l->index);
-		return LB_CLAIM_RACE;
-	}
-	entry = lb_env_conn(env, l->index);
-	if (!entry)
-		return LB_CLAIM_FULL;
-	lb_conn_fill(env, entry, l);
-	return LB_CLAIMED;
-}
-
 /* Counts a flow's change from the old word, and returns 1. Inlined, it would deepen the stack of lb_conn_touch's retries. */
 lb_cold int lb_conn_touched(struct lb_env *env, const struct lb_conn *conn, uint64_t old)
 {
@@ -476,6 +285,14 @@ lb_cold int lb_conn_touched(struct lb_env *env, const struct lb_conn *conn, uint
 	lb_server_load_add(env, old, lb_conn_load(conn->word) - lb_conn_load(old));
 	lb_outcome_touched(env, conn, old, conn->word);
 	return 1;
+}
+
+/* A word with this time and state. A packet that changes neither ends a wait only if it is the client's ACK. */
+lb_inline uint64_t lb_conn_next(uint64_t old, uint32_t now, uint32_t state)
+{
+	const uint64_t next = (uint64_t)now << 32 | (uint32_t)lb_conn_with_state(old, state) | state;
+
+	return next == old && !(state & LB_CONN_ESTABLISHED) ? old : next & ~(uint64_t)LB_CONN_AWAITED;
 }
 
 /* Sets a found entry's time, and adds state bits to it. 0: it has been removed. */
@@ -490,10 +307,9 @@ lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now,
 		uint64_t next;
 
 		__asm__ __volatile__("" : "+r"(seen)); /* one stack slot, not one for each part */
-		next = seen | (uint32_t)lb_conn_with_state(old, (uint32_t)seen);
+		next = lb_conn_next(old, (uint32_t)(seen >> 32), (uint32_t)seen);
 		if (old == next)
 			return 1;
-		next &= ~(uint64_t)LB_CONN_AWAITED;
 		if (__sync_val_compare_and_swap(&entry->word, old, next) == old) {
 			l->conn.word = next;
 			return lb_conn_touched(env, &l->conn, old);
@@ -506,6 +322,25 @@ lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now,
 			return 0;
 	}
 	return entry != (struct lb_conn *)0;
+}
+
+/* The same without a call, unless another CPU interferes. */
+lb_inline bool lb_conn_touch_inline(struct lb_env *env, struct lb_lookup *l, uint32_t now, uint32_t state)
+{
+	const uint64_t old = l->conn.word, next = lb_conn_next(old, now, state);
+	struct lb_conn *entry;
+
+	if (old == next)
+		return true;
+	entry = lb_env_conn(env, l->index);
+	if (!entry || __sync_val_compare_and_swap(&entry->word, old, next) != old)
+		return lb_conn_touch(env, l, now, state);
+	l->conn.word = next;
+	if (!(old & LB_CONN_REPLY)) {
+		lb_server_load_add(env, old, lb_conn_load(next) - lb_conn_load(old));
+		lb_outcome_touched(env, &l->conn, old, next);
+	}
+	return true;
 }
 
 /* The addresses in the key of an entry's opposite direction. */
@@ -537,6 +372,8 @@ lb_inline bool lb_conn_is_mate(struct lb_env *env, const struct lb_conn *conn, c
 {
 	const struct lb_directed6 *d6 = lb_conn_client6(env);
 
+	if (lb_conn_passes_no_reply(conn->word | other->word))
+		return lb_conn_passes_no_reply(conn->word & other->word);
 	return lb_conn_opposite_addrs(other) == conn->addrs && lb_swap_ports(other->to_ports) == conn->ports &&
 	       (!d6 || lb_addr6_equal(d6->found.client, d6->flow.client));
 }

@@ -12,6 +12,10 @@ enum {
 	LB_TICKS_UNANSWERED = 29, /* at least 30 s, as in conntrack; also IP's time for reassembly */
 	LB_TICKS_UDP_ANSWER = 5,
 	LB_TICKS_BINDING = 10,
+	LB_TICKS_LAG = 64,             /* by which a reply's entry may be behind its client's (lb_note.h) */
+	LB_TICKS_ABANDONED = 113,      /* two minutes: Linux has given up a closed socket's FIN */
+	LB_TICKS_UNACKNOWLEDGED = 280, /* five minutes, as in conntrack */
+	LB_TICKS_REPEATED = 4,         /* so long after its first unanswered data, a server's packet is a retransmission */
 };
 
 /*
@@ -63,6 +67,33 @@ lb_inline bool lb_conn_is_replied(uint64_t word)
 	return (word & (LB_CONN_COUNTED | LB_CONN_ANSWERED | LB_CONN_REQUESTS)) == (LB_CONN_COUNTED | LB_CONN_ANSWERED);
 }
 
+lb_inline bool lb_conn_passes_no_reply(uint64_t word)
+{
+	return (word & (LB_CONN_UDP | LB_CONN_NO_REPLY)) == (LB_CONN_UDP | LB_CONN_NO_REPLY);
+}
+
+/* Of a client's entry: has the server sent data since the client's last packet? The entry has the time of the first. */
+lb_inline bool lb_conn_awaits_ack(uint64_t word)
+{
+	return (word & (LB_CONN_ESTABLISHED | LB_CONN_AWAITED)) == (LB_CONN_ESTABLISHED | LB_CONN_AWAITED);
+}
+
+/* For how long a client has ignored its server's retransmissions, by the words of the flow's entries. 0: it has not. */
+lb_inline int32_t lb_conn_ignored_for(uint64_t client, uint64_t reply, uint32_t now)
+{
+	if (!lb_conn_awaits_ack(client) || lb_conn_idle(client, (uint32_t)(reply >> 32)) < LB_TICKS_REPEATED)
+		return 0;
+	return lb_conn_idle(client, now);
+}
+
+/* Of an entry with a source port of the node: is it all that the node knows of the server's TIME-WAIT? */
+lb_inline bool lb_conn_rests_port(uint64_t word)
+{
+	const uint64_t wanted = LB_CONN_LIVE | LB_CONN_REPLY | LB_CONN_FINS;
+
+	return (word & (LB_CONN_KIND | LB_CONN_CLOSING | LB_CONN_FINISHED)) == wanted;
+}
+
 /* Does the server see a source that is not the client's own, and that another client may get later? */
 lb_inline bool lb_conn_has_lease(const struct lb_conn *conn)
 {
@@ -86,34 +117,49 @@ lb_inline uint32_t lb_conn_options(struct lb_env *env, uint64_t word)
 	return pool ? LB_PEEK(pool->options) : 0;
 }
 
-/* A handshake's record lasts as long as a SYN cookie. */
+/* A handshake's record lasts as long as a SYN cookie. The others are those of earlier releases (leases.c). */
 lb_inline int32_t lb_record_timeout(uint64_t word)
 {
 	return word & LB_CONN_UDP ? 2 * LB_TICKS_REST : LB_TICKS_REST;
 }
 
+/* The timeout that the flow's service has for its protocol. */
+lb_inline uint32_t lb_conn_idle_limit(struct lb_env *env, uint64_t word)
+{
+	const struct lb_pool *pool = lb_conn_pool(env, word);
+	const struct lb_director *director;
+	uint32_t ticks = 0;
+
+	if (pool)
+		ticks = word & LB_CONN_UDP ? LB_PEEK(pool->udp_ticks) : LB_PEEK(pool->tcp_ticks);
+	director = lb_env_director(env);
+	if (ticks || !director)
+		return ticks;
+	return word & LB_CONN_UDP ? LB_PEEK(director->udp_ticks) : LB_PEEK(director->tcp_ticks);
+}
+
 /* An entry that has been idle for this long has expired. */
 lb_inline int32_t lb_conn_timeout(struct lb_env *env, uint64_t addrs, uint64_t word)
 {
-	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
-	const struct lb_pool *pool;
-	uint32_t ticks, most = INT32_MAX;
+	int32_t ticks;
 
 	if ((word & LB_CONN_RECORD) == LB_CONN_RECORD)
 		return lb_record_timeout(word);
-	if (!director || (!(word & (LB_CONN_UDP | LB_CONN_BINDING)) && !lb_conn_is_open(word) && !lb_conn_lingers(word)))
-		return LB_TICKS_REST;
-	pool = word & LB_CONN_BINDING ? lb_env_pool(env, (uint32_t)(addrs >> 32)) : lb_conn_pool(env, word);
-	if (word & LB_CONN_BINDING)
+	if (word & LB_CONN_BINDING) {
+		const struct lb_pool *pool = lb_env_pool(env, (uint32_t)(addrs >> 32));
+
 		return pool ? (int32_t)LB_ONCE(pool->affinity_ticks) : 0;
-	if (word & LB_CONN_UDP) {
-		ticks = pool && LB_PEEK(pool->udp_ticks) ? LB_PEEK(pool->udp_ticks) : LB_PEEK(director->udp_ticks);
-		most = word & LB_CONN_COUNTED ? LB_TICKS_UNANSWERED : most;
-	} else {
-		ticks = pool && LB_PEEK(pool->tcp_ticks) ? LB_PEEK(pool->tcp_ticks) : LB_PEEK(director->tcp_ticks);
-		most = word & (word & LB_CONN_ONE_WAY ? LB_CONN_FIN_CLIENT : LB_CONN_FINS) ? LB_TICKS_LONG : most;
 	}
-	return (int32_t)(ticks < most ? ticks : most);
+	if (!(word & LB_CONN_UDP) && !lb_conn_is_open(word) && !lb_conn_lingers(word))
+		return LB_TICKS_REST;
+	ticks = (int32_t)lb_conn_idle_limit(env, word);
+	if (word & LB_CONN_UDP)
+		return (word & LB_CONN_COUNTED) && ticks > LB_TICKS_UNANSWERED ? LB_TICKS_UNANSWERED : ticks;
+	if (ticks < LB_TICKS_LONG)
+		return ticks;
+	if (word & (word & LB_CONN_ONE_WAY ? LB_CONN_FIN_CLIENT : LB_CONN_FINS))
+		return LB_TICKS_LONG;
+	return word & LB_CONN_REPLY ? ticks + LB_TICKS_LAG : ticks;
 }
 
 /* After this long an entry gives way to a new flow that finds the table full. A UDP flow keeps its port (RFC 4787, REQ-5). */
@@ -127,10 +173,14 @@ lb_inline int32_t lb_conn_yields_entry(uint64_t word, bool has_lease, int32_t ti
 		ticks = lb_conn_is_replied(word) ? LB_TICKS_SETTLED : word & LB_CONN_ANSWERED ? timeout : LB_TICKS_UNANSWERED;
 	else if (word & LB_CONN_UDP)
 		ticks = LB_TICKS_UDP_ANSWER;
+	else if (has_lease && lb_conn_rests_port(word))
+		ticks = timeout;
 	else if (!lb_conn_is_open(word))
 		ticks = LB_TICKS_SETTLED;
 	else if (word & LB_CONN_ONE_WAY) /* forged packets can establish these */
 		ticks = LB_TICKS_LONG;
+	else if (word & LB_CONN_FIN_SERVER)
+		ticks = LB_TICKS_ABANDONED;
 	return ticks < timeout ? ticks : timeout;
 }
 #endif

@@ -148,7 +148,7 @@ lb_cold int lb_datagram_add(struct lb_env *env, struct lb_directed *d, uint32_t 
 {
 	if (env && d && whole && lb_datagram_is_single(env, d->flow.conn.word))
 		lb_conn_remove(env, d->flow.index, d->flow.conn.word);
-	if (!env || !d || (d->flow.conn.word & LB_CONN_ONE_WAY))
+	if (!env || !d || (d->flow.conn.word & (LB_CONN_ONE_WAY | LB_CONN_NO_REPLY)))
 		return 0;
 	LB_NO_UNROLL
 	for (uint64_t i = 0; i < LB_CONN_TRIES; i++) {

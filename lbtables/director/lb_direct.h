@@ -72,7 +72,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 		} else if (state == LB_SERVER_DOWN && !p->icmp) {
 			d->state = LB_CONN_RESET;
-			if (lb_direct_note(env, d)) {
+			if (lb_direct_note(env, d, 0)) {
 				d->state = lb_direct_state(p->tcp_flags, 0);
 				return (d->state & LB_CONN_RESET) && lb_direct_is_cut_off(env, d->flow.conn.word)
 					   ? LB_DIRECT_TO_SERVER
@@ -362,10 +362,12 @@ lb_cold int lb_direct_is_from_local(struct lb_env *env, struct lb_directed *d, u
 	return server && server->addr_be == source_be;
 }
 
-/* A packet that the node's own kernel sends or forwards. True: it is a local server's reply, and is to be translated. */
+/* A packet that the node's own kernel sends or forwards. True: it is a local server's reply, and is to be translated.
+ * Else d->reason says whether it is to be dropped as LB_REASON_DROP_NO_REPLY. */
 lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_director *director, uint8_t *ip, const uint8_t *end,
 				     uint32_t room, bool forwarded, struct lb_ip *p, struct lb_directed *d)
 {
+	d->reason = LB_REASON_NOT_OURS;
 	if (lb_parse_ip(p, ip, end, room) != LB_PARSED_OK || lb_parse_l4(p, end) != LB_PARSED_OK)
 		return false;
 	lb_direct_key(d, p, (uint64_t)p->daddr_be << 32, LB_CONN_REPLY);

@@ -227,6 +227,7 @@ lb_inline bool lb_direct6_local_reply(struct lb_env *env, const struct lb_frame 
 	const struct lb_packet6 *p6 = lb_packet6(env);
 	struct lb_ip p = {0};
 
+	d->reason = LB_REASON_NOT_OURS;
 	if (!director || !d6 || !p6 || !lb_direct6_parse(env, frame, at, true, &p))
 		return false;
 	d6->ipv6 = true;

@@ -17,6 +17,7 @@ lb_inline struct lb_server *lb_env_server(struct lb_env *env, uint32_t id);
 lb_inline uint64_t *lb_env_server_load(struct lb_env *env, uint32_t id);
 lb_inline uint64_t *lb_env_tags(struct lb_env *env, uint32_t group);
 lb_inline struct lb_conn *lb_env_conn(struct lb_env *env, uint32_t index);
+lb_inline struct lb_lease_bucket *lb_env_leases(struct lb_env *env, uint32_t number); /* any number: it wraps */
 
 /* A target that runs lb_direct6 defines this as its struct lb_directed6, which is NULL outside that decision. */
 #ifndef LB_ENV_DIRECTED6

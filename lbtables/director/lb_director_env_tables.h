@@ -39,6 +39,10 @@ lb_inline struct lb_conn *lb_env_conn(struct lb_env *env, uint32_t index)
 {
 	return index / LB_CONN_WAYS < LB_ENV_DIRECTOR(env)->groups ? &LB_ENV_DIRECTOR(env)->conns[index] : NULL;
 }
+lb_inline struct lb_lease_bucket *lb_env_leases(struct lb_env *env, uint32_t number)
+{
+	return &LB_ENV_DIRECTOR(env)->leases[number & (lb_lease_buckets(LB_ENV_DIRECTOR(env)->groups) - 1)];
+}
 lb_inline struct lb_pool6 *lb_env_pool6(struct lb_env *env, uint32_t id)
 {
 	return LB_ENV_DIRECTOR(env)->ipv6.pools && id < LB_POOLS_MAX ? &LB_ENV_DIRECTOR(env)->ipv6.pools[id] : NULL;

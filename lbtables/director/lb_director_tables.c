@@ -38,7 +38,8 @@ int lb_director_tables_alloc(struct lb_director_tables *t)
 	t->loads = calloc(LB_SERVERS_MAX, sizeof(*t->loads));
 	t->tags = calloc(t->groups, sizeof(*t->tags));
 	t->conns = alloc_lines(t->groups, LB_CONN_WAYS * sizeof(*t->conns));
-	if (t->director && t->state && t->pools && t->cells && t->servers && t->loads && t->tags && t->conns)
+	t->leases = alloc_lines(lb_lease_buckets(t->groups), sizeof(*t->leases));
+	if (t->director && t->state && t->pools && t->cells && t->servers && t->loads && t->tags && t->conns && t->leases)
 		return 0;
 	lb_director_tables_free(t);
 	return -ENOMEM;
@@ -68,5 +69,6 @@ void lb_director_tables_free(struct lb_director_tables *t)
 	free(t->loads);
 	free(t->tags);
 	free_lines(t->conns);
+	free_lines(t->leases);
 	*t = (struct lb_director_tables){0};
 }

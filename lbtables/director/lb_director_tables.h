@@ -20,6 +20,7 @@ struct lb_director_tables {
 	uint64_t *loads;                 /* as many: lb_director_load */
 	uint64_t *tags;                  /* a word for each group */
 	struct lb_conn *conns;           /* LB_CONN_WAYS for each group */
+	struct lb_lease_bucket *leases;  /* lb_lease_buckets(groups); NULL as state is */
 	uint32_t cell_count, groups;
 	uint32_t pool_count, server_count; /* not 0: only so many have memory yet, and the rest reads as free */
 	struct lb_director_tables6 ipv6;

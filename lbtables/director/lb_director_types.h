@@ -6,6 +6,7 @@
  *
  *   port word --> settings --> pools[] --> cells[] --> servers[], loads[]
  *   tags[group] --> conns[group * 8 + way] ------------^
+ *   source, server and their ports --> leases[]
  *
  * With IPv6, pools, servers and conns each have a second table with the same indexes.
  */
@@ -24,6 +25,7 @@ enum {
 	LB_SERVER_FILTER_WORDS = 1024,
 	LB_SOURCE_PORT_FIRST = 1024,
 	LB_PORT_PROBES = 128, /* for a new flow's source port */
+	LB_PROBE_STEPS = 4,   /* lb_port_probe.h */
 	LB_LINE_SHIFT = 3,    /* a cache line has 2^3 words */
 	LB_IP_ID_COUNTERS = 64,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
@@ -85,6 +87,9 @@ struct lb_director {
 struct lb_director_state {
 	uint64_t server_addresses[LB_SERVER_FILTER_WORDS]; /* lb_filter.h */
 	uint64_t machine_addresses[LB_SERVER_FILTER_WORDS];
+	/* The sweep's, while the leases are crowded: the ports that a server's new connections try first. 0: all. */
+	uint32_t port_window, reserved[15];
+	uint16_t scarcity[LB_SERVERS_MAX]; /* lb_probe_first; a server's changes at most three times in a tick */
 	/* At lb_cursor_place: the least weight of a pool's round << 32 | the position of its next member. */
 	uint64_t cursors[LB_POOLS_MAX];
 	uint64_t ip_ids[LB_IP_ID_COUNTERS << LB_LINE_SHIFT]; /* lb_datagram.h */
@@ -260,7 +265,7 @@ struct lb_server6 {
  * One direction of a flow, or a client's binding. Addresses and ports lie as in the packet, source first.
  *
  *   word  63      32 31              30 29     16 15         0
- *         | tick    | LB_CONN_ROUTED   | server  | LB_CONN_* |     tick: of the last packet in either direction
+ *         | tick    | LB_CONN_*        | server  | LB_CONN_* |     tick: of the last packet in either direction
  *
  * A binding's addrs is pool << 32 | the masked client, and its ports the prefix length. A record (lb_record.h) has the
  * key of a reply, and TCP's numbers in place of the translation.
@@ -306,7 +311,9 @@ enum {
 	LB_CONN_ABORTED = 1 << 12, /* a state: the reset was the server's */
 	LB_CONN_CLIENT6 = 1 << 13,
 	LB_CONN_SERVER6 = 1 << 14,
-	LB_CONN_AWAITED = 1 << 15, /* the word is as the first SYN has left it (lb_outcome_server.h) */
+	/* The word is as a packet has left it that needs an answer: the first SYN (lb_outcome_server.h), or in an established
+	 * client's entry the server's data (lb_note.h). Any change clears it. */
+	LB_CONN_AWAITED = 1 << 15,
 	LB_CONN_IPV6 = LB_CONN_CLIENT6 | LB_CONN_SERVER6,
 	LB_CONN_ROUTED = 1 << 30, /* the node's conntrack has seen its first packet, and so must see the others (lb_defer.h) */
 
@@ -318,7 +325,10 @@ enum {
 	LB_CONN_COUNTED = LB_CONN_RESET,
 	LB_CONN_REQUEST = LB_CONN_ESTABLISHED,
 	LB_CONN_REQUESTS = LB_CONN_ESTABLISHED | LB_CONN_FINS,
+	LB_CONN_NO_REPLY = LB_CONN_ABORTED, /* with LB_CONN_COUNTED: clients share the reply's entry, which drops */
 };
+/* A state: both FINs are acknowledged, and the port's lease has the TIME-WAIT. The entries serve only a repeated FIN. */
+#define LB_CONN_FINISHED (1U << 31)
 
 lb_inline uint32_t lb_conn_server(uint64_t word)
 {
@@ -329,6 +339,56 @@ lb_inline int32_t lb_conn_idle(uint64_t word, uint32_t now)
 {
 	return (int32_t)(now - (uint32_t)(word >> 32));
 }
+
+/*
+ * What a server remembers of a source port's last TCP connection (lb_lease.h).
+ *
+ *   word  63    24 23     7 6           0
+ *         | page  | tick   | LB_LEASE_*  |     page: a hash of both addresses, the server's port and the source port's high byte
+ */
+struct lb_lease {
+	uint64_t word;       /* 0: never used */
+	uint32_t client_end; /* the number behind its FIN */
+	union {
+		uint32_t server_end; /* until the client has acknowledged it */
+		uint32_t stamp;      /* from then on: the client's last timestamp */
+	};
+};
+
+enum {
+	LB_LEASE_TAKEN = 1 << 0,
+	LB_LEASE_INHERITED = 1 << 1, /* the numbers are the previous connection's, whose TIME-WAIT an unanswered SYN has left */
+	LB_LEASE_STAMPED = 1 << 2,
+	LB_LEASE_CLIENT_ENDED = 1 << 3,
+	LB_LEASE_SERVER_ENDED = 1 << 4,
+	LB_LEASE_CLIENT_ACKED = 1 << 5, /* its FIN has been acknowledged */
+	LB_LEASE_SERVER_ACKED = 1 << 6,
+	LB_LEASE_ACKED = LB_LEASE_CLIENT_ACKED | LB_LEASE_SERVER_ACKED,
+	LB_LEASE_NUMBERED = LB_LEASE_INHERITED | LB_LEASE_CLIENT_ENDED, /* with either, client_end holds */
+
+	LB_LEASE_TICK_SHIFT = 7,
+	LB_LEASE_PAGE_SHIFT = 24,
+	LB_LEASE_FLAGS = (1 << LB_LEASE_TICK_SHIFT) - 1,
+	LB_LEASE_TICKS = 1 << (LB_LEASE_PAGE_SHIFT - LB_LEASE_TICK_SHIFT),
+};
+
+enum { LB_LEASE_WAYS = 8, LB_LEASE_PAGE = 256, LB_LEASE_PAGE_BUCKETS = LB_LEASE_PAGE / LB_LEASE_WAYS };
+
+/* Those of neighbouring ports. */
+struct lb_lease_bucket {
+	struct lb_lease way[LB_LEASE_WAYS];
+};
+
+/* Beside a flow table of so many groups: a lease for each flow. */
+lb_inline uint32_t lb_lease_buckets(uint32_t groups)
+{
+	return (((groups - 1) / 2) | (LB_LEASE_PAGE_BUCKETS - 1)) + 1;
+}
+
+/* The lease that a SYN has chosen. */
+struct lb_lease_choice {
+	uint64_t old, next; /* its word as it was read, and as the SYN takes it. next 0: the connection goes without */
+};
 
 /* A lookup in the flow table. In: addrs, ports, and the kind in word. Out: the entry. */
 struct lb_lookup {
@@ -372,10 +432,24 @@ enum lb_direct_action {
 
 enum { LB_TCP_MAX = 60, LB_PROXY_LEN = 16 + 12, LB_PROXY6_LEN = 16 + 36 };
 
+/* What a lease needs of a TCP header, in host order. */
+struct lb_numbers {
+	uint32_t seq, ack, stamp;
+	uint16_t payload;
+	uint8_t flags; /* 0: the header has not been read */
+	bool is_stamped;
+};
+
+lb_inline bool lb_number_before(uint32_t a, uint32_t b)
+{
+	return (int32_t)(a - b) < 0;
+}
+
 /* A copy of a packet's TCP header (lb_segment.h). */
 struct lb_segment {
 	_Alignas(8) uint8_t ip[40];
 	uint8_t tcp[LB_TCP_MAX + LB_PROXY6_LEN];
+	struct lb_numbers numbers;    /* before any edit. The fast paths read only these */
 	uint16_t at, total;           /* the IP headers' length, and the packet's */
 	uint16_t pseudo_sum, tcp_sum; /* of an edited one */
 	uint8_t length;               /* of tcp; 0: not read */
@@ -391,9 +465,13 @@ struct lb_directed {
 	struct lb_lookup record;
 	struct lb_fragment_key datagram;
 	struct lb_pick pick;
+	struct lb_lease_choice lease;
 	uint32_t now;
-	uint32_t ring;  /* of the published port */
-	uint32_t state; /* what the packet shows, for lb_conn_with_state */
+	uint32_t ring;    /* of the published port */
+	uint32_t state;   /* what the packet shows, for lb_conn_with_state */
+	uint32_t window;  /* of a new flow: for lb_probe_draw */
+	uint16_t options; /* those of its pool */
+	bool masquerades; /* it gets a source of the node */
 	uint16_t target_port_be;
 	bool opening;
 	uint8_t reason; /* enum lb_reason */
@@ -402,7 +480,9 @@ struct lb_directed {
 	/* For lb_direct_write_tunnel. */
 	uint16_t total, id_be, df_be; /* id_be: also a translated fragment's */
 	uint8_t tos;
-	uint8_t lapsed; /* of the source ports that were probed: those that give way if no other is free */
+	uint8_t probe;
+	uint8_t tried;  /* the source ports that a new flow has found in use */
+	uint8_t lapsed; /* of these: those that give way if no other is free */
 	bool placed;    /* the packet's TTL is LB_TTL_PLACED */
 	struct lb_segment segment;
 };

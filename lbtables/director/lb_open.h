@@ -202,8 +202,12 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 		d->flow.conn.word |= LB_CONN_COUNTED;
 	if (d->flow.conn.word & LB_CONN_ONE_WAY)
 		return LB_DIRECT_OPEN;
-	if (lb_port_masquerades(env, d, forward))
+	d->options = (uint16_t)options;
+	d->masquerades = lb_port_masquerades(env, d, forward) || (d6 && lb_open_crosses(d->flow.conn.word));
+	if (d->masquerades)
 		forward = LB_FORWARD_FULLNAT;
+	if ((d->flow.conn.word & LB_CONN_UDP) && (options & LB_POOL_NO_REPLY) == LB_POOL_NO_REPLY)
+		d->flow.conn.word |= LB_CONN_NO_REPLY | LB_CONN_COUNTED;
 	if (lb_open_adopts(d))
 		return forward == LB_FORWARD_NAT && !(options & LB_POOL_PROXY) ? LB_DIRECT_OPEN : lb_direct_reset(d);
 	if (d->opening && forward == LB_FORWARD_LOCAL &&
@@ -212,23 +216,21 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 	if (!d->opening && forward == LB_FORWARD_FULLNAT &&
 	    lb_expects_one_reply(options, d->flow.conn.ports >> 16, d->flow.conn.to_ports >> 16))
 		d->flow.conn.word |= LB_CONN_COUNTED;
-	if (d->opening && ((options & LB_POOL_PROXY) || (forward == LB_FORWARD_FULLNAT && !(options & LB_POOL_RESTS_PORTS))) &&
+	if (d->opening && ((options & LB_POOL_PROXY) || (lb_probe_uses_leases(d) && !d->segment.numbers.flags)) &&
 	    !lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	return LB_DIRECT_OPEN;
 }
 
-/* For a SYN that has been read and has its flow. */
+/* For a SYN that has its flow. */
 lb_cold int lb_open_edit(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
-	const uint32_t options = env && d ? lb_conn_options(env, d->flow.conn.word) : 0;
-	const bool proxies = options & LB_POOL_PROXY;
+	const bool proxies = d && (d->options & LB_POOL_PROXY);
 
 	if (!env || !d || (!proxies && !d->segment.unstamps))
 		return LB_DIRECT_TO_SERVER;
-	/* The choice of the port need not have read its record. lb_track_syn does, and must arrive at the same edit. */
-	if (d->segment.stamp_at && !d->segment.unstamps && !(options & LB_POOL_RESTS_PORTS) && lb_conn_has_lease(&d->flow.conn))
-		d->segment.unstamps = lb_record_find(env, d, LB_RECORD_CLOSE) && lb_record_is_newer(d);
+	if (!d->segment.length && !lb_segment_read(env, hook, &d->segment))
+		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	if (d->segment.unstamps)
 		lb_segment_blank(&d->segment, d->segment.stamp_at, LB_TCP_STAMP_LEN);
 	if (proxies && !lb_proxy_open(env, d))
@@ -286,7 +288,7 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 	if (lb_open_adopts(d))
 		lb_env_count(env, LB_REASON_SERVER_ADOPTED);
 	lb_open_count(env, d);
-	return d->segment.length ? lb_open_edit(env, hook, d) : LB_DIRECT_TO_SERVER;
+	return d->segment.length || d->segment.unstamps ? lb_open_edit(env, hook, d) : LB_DIRECT_TO_SERVER;
 }
 
 #ifndef LB_ENV_HANDS_PICKS
@@ -349,9 +351,9 @@ lb_cold int lb_open_awaits_copy(struct lb_env *env, struct lb_directed *d)
 
 /*
  * Makes the flow of a packet whose lookup in d->flow has missed. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_EDIT, or a
- * refusal, or LB_DIRECT_IPV6 with d->pick.server for lb_direct6. chosen: the first half has run.
+ * refusal, or LB_DIRECT_IPV6 with d->pick.server for lb_direct6.
  */
-lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d, uint32_t chosen)
+lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
 	int action;
 
@@ -359,7 +361,7 @@ lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d
 		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
 	if (lb_open_adopts(d) && !d->placed && lb_open_awaits_copy(env, d))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
-	action = chosen ? LB_DIRECT_OPEN : lb_open_choose(env, d);
+	action = lb_open_choose(env, d);
 	return action == LB_DIRECT_OPEN ? lb_open_picked(env, hook, d) : action;
 }
 #endif

@@ -61,7 +61,11 @@ lb_inline void lb_outcome_server_syn(struct lb_env *env, const struct lb_conn *f
 /* This CPU has replaced the word of any entry. */
 lb_inline void lb_outcome_touched(struct lb_env *env, const struct lb_conn *entry, uint64_t old, uint64_t next)
 {
-	if (LB_ENV_OUTCOMES && (uint32_t)(old ^ next) && !(old & (LB_CONN_REPLY | LB_CONN_UDP | LB_CONN_BINDING)))
+	if (!LB_ENV_OUTCOMES || (old & (LB_CONN_REPLY | LB_CONN_UDP | LB_CONN_BINDING)))
+		return;
+	if (old & LB_CONN_ESTABLISHED) /* the server's data awaits an answer, not a SYN */
+		old &= ~(uint64_t)LB_CONN_AWAITED;
+	if ((old ^ next) & (LB_CONN_AWAITED | LB_CONN_ESTABLISHED | LB_CONN_ABORTED))
 		lb_outcome_server_step(env, lb_conn_outcome_name(entry), old, next);
 }
 #endif

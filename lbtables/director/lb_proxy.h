@@ -31,7 +31,7 @@ lb_inline void lb_proxy_lower(struct lb_directed *d)
 /* For the SYN of a new flow. 0: the table is full. */
 lb_inline int lb_proxy_open(struct lb_env *env, struct lb_directed *d)
 {
-	if (!lb_record_make(env, d, LB_RECORD_HANDSHAKE))
+	if (!lb_record_make(env, d))
 		return 0;
 	if (!lb_record_mark(env, d, LB_RECORD_FLAGS, 0))
 		return 0;
@@ -114,7 +114,7 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 	d->state &= ~(uint32_t)LB_CONN_ESTABLISHED;
 	if (flags & LB_TCP_RST)
 		return LB_DIRECT_TO_SERVER;
-	known = lb_record_find(env, d, LB_RECORD_HANDSHAKE);
+	known = lb_record_find(env, d);
 	seq = lb_segment_get(s, LB_TCP_SEQ);
 	first = d->record.conn.numbers[0];
 	if (d->flow.conn.word & LB_CONN_ESTABLISHED) {
@@ -156,7 +156,7 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 		return LB_DIRECT_TO_CLIENT;
 	s = &d->segment;
 	flags = s->tcp[LB_TCP_FLAGS];
-	if (!(flags & LB_TCP_ACK) || !lb_record_find(env, d, LB_RECORD_HANDSHAKE))
+	if (!(flags & LB_TCP_ACK) || !lb_record_find(env, d))
 		return flags & LB_TCP_RST ? LB_DIRECT_TO_CLIENT : LB_DIRECT_DROP;
 	ack = lb_segment_get(s, LB_TCP_ACK_SEQ);
 	first = d->record.conn.numbers[0];

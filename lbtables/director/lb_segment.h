@@ -16,6 +16,7 @@ lb_inline void lb_segment_locate(struct lb_segment *s, const struct lb_ip *p)
 	s->total = p->total;
 	s->ipv6 = p->ipv6;
 	s->fragment = p->fragment_first;
+	s->numbers.flags = 0;
 }
 
 lb_inline uint32_t lb_segment_get(const struct lb_segment *s, uint32_t at)
@@ -39,11 +40,6 @@ lb_inline uint32_t lb_segment_stamp_at(const struct lb_segment *s)
 	return (uint32_t)lb_syn_within(s->stamp_at, 1, LB_TCP_MAX) + 2;
 }
 
-lb_inline bool lb_number_before(uint32_t a, uint32_t b)
-{
-	return (int32_t)(a - b) < 0;
-}
-
 /* Overwrites the option at this offset with NOPs. */
 lb_inline void lb_segment_blank(struct lb_segment *s, uint32_t at, uint32_t length)
 {
@@ -65,7 +61,7 @@ lb_cold uint32_t lb_segment_option(struct lb_segment *s, uint32_t at, uint32_t f
 		return at + 1;
 	if (head >> 8 == LB_TCP_END || length < 2 || at + length > s->length)
 		return LB_TCP_MAX;
-	if (head == LB_TCP_TIMESTAMPS)
+	if (head == LB_TCP_TIMESTAMPS && (!s->stamp_at || s->stamp_at == at))
 		s->stamp_at = (uint8_t)at;
 	else if (filters && head != LB_TCP_MSS && head != LB_TCP_SCALE && head != LB_TCP_SACK)
 		lb_segment_blank(s, at, length);
@@ -78,6 +74,46 @@ lb_cold int lb_segment_options(struct lb_segment *s, uint32_t filters)
 	for (uint32_t i = 0, at = LB_TCP_MIN; s && i < LB_SYN_OPTIONS_MAX && at < s->length; i++)
 		at = lb_segment_option(s, at, filters);
 	return 0;
+}
+
+/* Reads all numbers but the timestamp. */
+lb_inline void lb_numbers_read(struct lb_numbers *n, const uint8_t *tcp, uint32_t payload)
+{
+	n->seq = LB_BE32(lb_load32(tcp + LB_TCP_SEQ));
+	n->ack = LB_BE32(lb_load32(tcp + LB_TCP_ACK_SEQ));
+	n->payload = (uint16_t)payload;
+	n->flags = tcp[LB_TCP_FLAGS];
+}
+
+/* length: the segment's. */
+lb_inline uint32_t lb_tcp_payload(const uint8_t *tcp, uint32_t length)
+{
+	return length - (tcp[LB_TCP_OFFSET] >> 4) * 4U;
+}
+
+/*
+ * Reads the numbers in place, if the options begin as in RFC 7323's appendix A or in Linux's SYN, or have no room for a
+ * timestamp. False: it takes lb_segment_read.
+ */
+lb_inline bool lb_numbers_glance(struct lb_numbers *n, const uint8_t *tcp, const uint8_t *end, uint32_t length)
+{
+	const uint8_t *options = tcp + LB_TCP_MIN;
+	const uint32_t room = (tcp[LB_TCP_OFFSET] >> 4) * 4U - LB_TCP_MIN;
+
+	n->is_stamped = room >= LB_TCP_STAMP_LEN;
+	if (n->is_stamped) {
+		if (options + 12 > end)
+			return false;
+		if (lb_load32(options) == LB_BE32(LB_TCP_NOP << 24 | LB_TCP_NOP << 16 | LB_TCP_TIMESTAMPS))
+			n->stamp = LB_BE32(lb_load32(options + 4));
+		else if (room >= 16 && lb_load16(options) == LB_BE16(LB_TCP_MSS) &&
+			 lb_load32(options + 4) == LB_BE32(LB_TCP_SACK << 16 | LB_TCP_TIMESTAMPS))
+			n->stamp = LB_BE32(lb_load32(options + 8));
+		else
+			return false;
+	}
+	lb_numbers_read(n, tcp, lb_tcp_payload(tcp, length));
+	return true;
 }
 
 /* After lb_segment_locate. 0: the header is cut short. */
@@ -96,6 +132,9 @@ lb_cold int lb_segment_read(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_seg
 		return 0;
 	s->length = (uint8_t)((s->tcp[LB_TCP_OFFSET] >> 4) * 4);
 	lb_segment_options(s, false);
+	lb_numbers_read(&s->numbers, s->tcp, lb_segment_payload(s));
+	s->numbers.is_stamped = s->stamp_at;
+	s->numbers.stamp = lb_segment_get(s, lb_segment_stamp_at(s));
 	return 1;
 }
 

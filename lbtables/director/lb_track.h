@@ -2,75 +2,52 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_TRACK_H
 #define FL_LBTABLES_DIRECTOR_LB_TRACK_H
 /* Follows a flow that has been found: its state, and the numbers of its handshake and its close. */
+#include "lbtables/director/lb_note.h"
 #include "lbtables/director/lb_open.h"
 #include "lbtables/packet/lb_packet6.h"
 
-/* The state that a TCP segment adds to a flow in this state; word 0: to a new flow. */
-lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
+/* Is it a segment of a close that the port's lease follows? */
+lb_inline bool lb_track_closes(const struct lb_conn *flow, uint32_t tcp_flags, uint32_t options)
 {
-	const bool reply = word & LB_CONN_REPLY;
-	uint32_t state = reply ? LB_CONN_ANSWERED : 0;
-
-	if (tcp_flags & LB_TCP_RST)
-		return reply ? state | LB_CONN_RESET | LB_CONN_ABORTED : LB_CONN_RESET;
-	if ((tcp_flags & (LB_TCP_FIN | LB_TCP_SYN)) == LB_TCP_FIN) /* a flow that is born closed would be scheduled twice */
-		state |= reply ? LB_CONN_FIN_SERVER : LB_CONN_FIN_CLIENT;
-	if (!reply && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK)) == LB_TCP_ACK && (word & (LB_CONN_ANSWERED | LB_CONN_ONE_WAY)))
-		state |= LB_CONN_ESTABLISHED;
-	if (!reply && !(word & LB_CONN_ANSWERED) && (tcp_flags & (LB_TCP_SYN | LB_TCP_ACK | LB_TCP_FIN)) == LB_TCP_SYN)
-		state |= LB_CONN_AWAITED;
-	return state;
+	if (!(tcp_flags & LB_TCP_FIN) && (flow->word & LB_CONN_FINS) != LB_CONN_FINS)
+		return false;
+	if ((tcp_flags & (LB_TCP_SYN | LB_TCP_RST)) || (options & LB_POOL_RESTS_PORTS))
+		return false;
+	return (flow->word & LB_CONN_ANSWERED) && lb_conn_has_lease(flow);
 }
 
-/* Writes the time and d->state into both directions of a flow. 0: the flow has ended. */
-lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d)
+/* May lb_track drop or edit this segment of a translated connection? It is not lb_is_plainly_open. */
+lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, uint32_t options)
 {
-	uint64_t word;
+	const uint64_t word = flow->word;
 
-	if (!env || !d)
-		return 0;
-	word = d->flow.conn.word;
-	if (!(word & LB_CONN_ONE_WAY)) {
-		lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
-		if (!lb_conn_find(env, &d->other) || !lb_conn_is_mate(env, &d->flow.conn, &d->other.conn) ||
-		    !lb_conn_touch(env, &d->other, d->now, d->state)) {
-			/* Another flow may have the source port by now. A reply's entry stays, so that its port rests. Its
-			 * SYN-ACK must not reach a client whose SYN has moved on. */
-			if (!(word & LB_CONN_REPLY))
-				lb_conn_remove(env, d->flow.index, word);
-			return (word & LB_CONN_REPLY) && (word & (LB_CONN_UDP | LB_CONN_ESTABLISHED | LB_CONN_LOCAL)) &&
-			       lb_conn_touch(env, &d->flow, d->now, d->state);
-		}
+	if (options & LB_POOL_PROXY) {
+		if ((word & (LB_CONN_ESTABLISHED | LB_CONN_RESET)) != LB_CONN_ESTABLISHED)
+			return true;
+		return !(word & LB_CONN_REPLY) &&
+		       ((tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)) || (word & LB_CONN_FINS) == LB_CONN_FINS);
 	}
-	if (word & LB_CONN_BOUND)
-		lb_conn_touch_binding(env, &d->other,
-				      (uint32_t)(word & LB_CONN_REPLY ? d->flow.conn.to_addrs >> 32 : d->flow.conn.addrs),
-				      lb_conn_server(word), d->now);
-	return lb_conn_touch(env, &d->flow, d->now, d->state);
+	if ((word & LB_CONN_ANSWERED) || !lb_conn_has_lease(flow))
+		return false;
+	if (word & LB_CONN_REPLY)
+		return !(tcp_flags & (LB_TCP_SYN | LB_TCP_RST));
+	return (tcp_flags & LB_TCP_SYN) && !(options & LB_POOL_RESTS_PORTS);
 }
 
-/* Does a segment of a translated connection need lb_track? It is not lb_is_plainly_open. */
 lb_cold int lb_track_is_needed(struct lb_env *env, const struct lb_conn *flow, uint32_t tcp_flags)
 {
-	const uint64_t word = flow ? flow->word : 0;
-	const bool closes = (tcp_flags & LB_TCP_FIN) || (word & LB_CONN_FINS) == LB_CONN_FINS;
-	const uint32_t options = env ? lb_conn_options(env, word) : 0;
+	uint32_t options;
 
-	if (!flow || (word & LB_CONN_LOCAL))
+	if (!env || !flow || (flow->word & LB_CONN_LOCAL))
 		return 0;
-	if (options & LB_POOL_PROXY)
-		return closes || (tcp_flags & LB_TCP_SYN) || (word & (LB_CONN_ESTABLISHED | LB_CONN_RESET)) != LB_CONN_ESTABLISHED;
-	if (!lb_conn_has_lease(flow))
-		return 0;
-	if ((word & (LB_CONN_REPLY | LB_CONN_ANSWERED)) == LB_CONN_REPLY)
-		return !(tcp_flags & (LB_TCP_SYN | LB_TCP_RST));
-	return !(options & LB_POOL_RESTS_PORTS) && (word & LB_CONN_ANSWERED ? closes : tcp_flags & LB_TCP_SYN);
+	options = lb_conn_options(env, flow->word);
+	return lb_track_closes(flow, tcp_flags, options) || lb_track_judges(flow, tcp_flags, options);
 }
 
-lb_inline bool lb_is_plainly_open(uint64_t word, uint32_t tcp_flags)
+/* For lb_direct_follow, whose caller has no stack to spare. */
+lb_cold int lb_track_time_alone(struct lb_env *env, const struct lb_directed *d)
 {
-	return !(((word ^ LB_CONN_ESTABLISHED) & (LB_CONN_ESTABLISHED | LB_CONN_FIN_SERVER | LB_CONN_RESET)) |
-		 (tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)));
+	return env && d && lb_note_is_alone(env, &d->flow, d->now) && lb_note_time(env, &d->flow, d->now, 0);
 }
 
 /* For health checks. A server limits its ICMP errors, and the clients' datagrams may use them all up. */
@@ -118,18 +95,19 @@ lb_inline bool lb_direct_may_be_stale(struct lb_env *env, const struct lb_direct
 
 /*
  * Returns onward, or LB_DIRECT_TRACK, or for a request LB_DIRECT_SKIP if its flow has ended. Most packets change neither
- * state nor tick. A half-open connection may lose its port within a tick, so each of its packets looks for the other entry.
+ * state nor tick. A connection that is not open may lose its port within a tick, so each of its packets looks for the other entry.
  */
 lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, int onward)
 {
 	const uint64_t word = d->flow.conn.word;
-	bool is_settled = true;
+	uint32_t shown = 0;
 
-	if (p->icmp) {
-		if (onward == LB_DIRECT_TO_CLIENT && (word & LB_CONN_UDP) && lb_is_unreachable(p))
-			lb_direct_note_refusal(env, d);
+	if (p->icmp && onward == LB_DIRECT_TO_CLIENT && (word & LB_CONN_UDP) && lb_is_unreachable(p))
+		lb_direct_note_refusal(env, d);
+	if (onward == LB_DIRECT_TO_CLIENT && lb_conn_passes_no_reply(word))
+		return lb_direct_drop(d, LB_REASON_DROP_NO_REPLY);
+	if (p->icmp)
 		return onward;
-	}
 	d->state = lb_direct_state(p->tcp_flags, word);
 	if (onward == LB_DIRECT_TO_CLIENT && !(word & (LB_CONN_UDP | LB_CONN_LOCAL)) && lb_direct_is_cut_off(env, word))
 		return lb_direct_reset(d);
@@ -141,11 +119,13 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 		lb_segment_locate(&d->segment, p);
 		if (lb_track_is_needed(env, &d->flow.conn, p->tcp_flags))
 			return LB_DIRECT_TRACK;
-		is_settled = word & LB_CONN_ESTABLISHED;
+	} else if (lb_conn_with_state(word, d->state) == word) {
+		if (lb_conn_idle(word, d->now) <= 0 || lb_track_time_alone(env, d))
+			return onward;
 	}
-	if (is_settled && lb_conn_with_state(word, d->state) == word && lb_conn_idle(word, d->now) <= 0)
-		return onward;
-	if (lb_direct_note(env, d))
+	if (onward == LB_DIRECT_TO_CLIENT && p->proto == LB_PROTO_TCP && p->l4)
+		shown = lb_note_needs_ack(p->tcp_flags, lb_tcp_payload(p->l4, p->total - (uint32_t)(p->l4 - p->ip)));
+	if (lb_direct_note(env, d, shown))
 		return onward;
 	return onward == LB_DIRECT_TO_CLIENT ? lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE) : LB_DIRECT_SKIP;
 }
@@ -153,17 +133,17 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 /* A SYN that comes again: from XDP to tc, or from the client. A TIME-WAIT may have refused it in silence, as FreeBSD's does. */
 lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 {
-	if (!lb_record_find(env, d, LB_RECORD_CLOSE))
+	if (!lb_lease_is_inherited(env, d))
 		return LB_DIRECT_TO_SERVER;
-	if (lb_conn_idle(d->flow.conn.word, d->now) > 0)
+	if (lb_conn_idle(d->flow.conn.word, d->now) > 0 && !(d->flow.conn.word & LB_CONN_RESET))
 		return LB_DIRECT_OPEN;
-	if (!lb_record_is_newer(d))
+	if (!d->segment.unstamps)
 		return LB_DIRECT_TO_SERVER;
 	lb_segment_blank(&d->segment, d->segment.stamp_at, LB_TCP_STAMP_LEN);
 	return LB_DIRECT_EDIT;
 }
 
-/* Updates the records for d->segment. Returns as lb_track, but LB_DIRECT_SKIP for a reply that changes no state. */
+/* Judges d->segment. Returns as lb_track, but LB_DIRECT_SKIP for a reply that changes no state. */
 lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 {
 	const uint32_t options =
@@ -185,10 +165,16 @@ lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 		if (proxied != LB_DIRECT_TO_SERVER && proxied != LB_DIRECT_TO_CLIENT)
 			return proxied;
 	}
-	if (!(options & LB_POOL_RESTS_PORTS) && !(flags & (LB_TCP_SYN | LB_TCP_RST)) &&
-	    ((flags & LB_TCP_FIN) || (d->flow.conn.word & LB_CONN_FINS) == LB_CONN_FINS))
-		lb_record_close(env, d);
 	return action;
+}
+
+/* LB_NOTE_* of d->segment. */
+lb_inline uint32_t lb_track_shown(struct lb_env *env, const struct lb_directed *d)
+{
+	const struct lb_numbers *n = &d->segment.numbers;
+	const bool closes = lb_track_closes(&d->flow.conn, n->flags, lb_conn_options(env, d->flow.conn.word));
+
+	return lb_note_needs_ack(n->flags, n->payload) | (closes ? LB_NOTE_CLOSE : 0);
 }
 
 /* After LB_DIRECT_TRACK. Returns enum lb_direct_action; LB_DIRECT_OPEN: the client's packet needs a new flow. */
@@ -202,7 +188,7 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 	if (lb_direct_may_be_stale(env, d) && lb_open_awaits_copy(env, d))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	if (d->flow.conn.word & LB_CONN_ONE_WAY)
-		return lb_direct_note(env, d) ? LB_DIRECT_TO_SERVER : lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
+		return lb_direct_note(env, d, 0) ? LB_DIRECT_TO_SERVER : lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (!lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	reply = d->flow.conn.word & LB_CONN_REPLY;
@@ -213,7 +199,8 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 	if (action == LB_DIRECT_OPEN && !lb_conn_remove(env, d->flow.index, d->flow.conn.word))
 		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	/* A turned reply is no packet of either direction. */
-	if (action != LB_DIRECT_OPEN && (reply != !!(d->flow.conn.word & LB_CONN_REPLY) || lb_direct_note(env, d)))
+	if (action != LB_DIRECT_OPEN &&
+	    (reply != !!(d->flow.conn.word & LB_CONN_REPLY) || lb_direct_note(env, d, lb_track_shown(env, d))))
 		return action != LB_DIRECT_EDIT || lb_segment_finish(env, hook, &d->segment) ? action : LB_DIRECT_DROP;
 	/* The flow has ended, so a request opens another. Its header is read again, because the copy may have been edited. */
 	if (reply || !lb_segment_read(env, hook, &d->segment))
@@ -232,6 +219,6 @@ lb_inline int lb_direct_decide(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_
 {
 	if (action == LB_DIRECT_TRACK)
 		action = lb_track(env, hook, d);
-	return action == LB_DIRECT_OPEN ? lb_open(env, hook, d, false) : action;
+	return action == LB_DIRECT_OPEN ? lb_open(env, hook, d) : action;
 }
 #endif

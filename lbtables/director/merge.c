@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Moves flows into a larger table. Entries are added and changed as a program does it, so the loads stay exact. */
-#include "lbtables/director/entries.h"
+#include "lbtables/director/leases.h"
 
 enum {
 	ENDINGS = LB_CONN_CLOSING | LB_CONN_ABORTED,
@@ -18,9 +18,9 @@ static bool update(struct lb_env *env, struct lb_lookup *found, const struct lb_
 	const int32_t lead = lb_conn_idle(word, tick);
 	const bool same = found->conn.to_addrs == conn->to_addrs && found->conn.to_ports == conn->to_ports &&
 			  lb_conn_server(word) == lb_conn_server(conn->word);
-	uint32_t state = (uint32_t)(conn->word & ~word) & STATES;
+	uint32_t state = (uint32_t)(conn->word & ~word) & (STATES | LB_CONN_FINISHED);
 
-	/* Either copy may be the newer one. Without acknowledged FINs, the port rests. */
+	/* An earlier release's record of a close. Either copy may be the newer one. Without acknowledged FINs, the port rests. */
 	if ((word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_RECORD) && !same) {
 		__sync_val_compare_and_swap(&env->tables->conns[found->index].word, word, word & ~(uint64_t)LB_CONN_FINS);
 		return true;
@@ -28,7 +28,7 @@ static bool update(struct lb_env *env, struct lb_lookup *found, const struct lb_
 	if (lead > 0 && (!same || (word & ~conn->word & ENDINGS)))
 		return !lb_conn_remove(env, found->index, word);
 	if (lead <= -LB_TICKS_SETTLED) /* the end of an earlier flow */
-		state &= ~(uint32_t)ENDINGS;
+		state &= ~(ENDINGS | LB_CONN_FINISHED);
 	if (same)
 		lb_conn_touch(env, found, lead > 0 ? tick : (uint32_t)(word >> 32), state);
 	return true;
@@ -54,6 +54,7 @@ void director_merge(struct lb_director_tables *to, const struct lb_director_tabl
 	lb_write_once32(&to->director->group_mask, to->groups - 1);
 	for (uint32_t i = 0; i < LB_SERVER_FILTER_WORDS; i++)
 		__sync_fetch_and_or(&to->director->filter[i], lb_read_once(&from->director->filter[i]));
+	leases_merge(to, from);
 	for (uint32_t group = 0; group < from->groups; group++)
 		for (uint64_t used = lb_read_once(&from->tags[group]) & LB_BYTES(0x80); used; used &= used - 1)
 			merge_entry(&env, from, group * LB_CONN_WAYS + lb_tags_way(used));

@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Expiry. Without it the data plane still forwards: new flows then replace expired ones, and loads are too high. */
-#include "lbtables/director/entries.h"
+#include "lbtables/director/leases.h"
 
 enum {
 	PATH_MTU_TICKS = 559, /* ten minutes: RFC 1191 section 6.3 */
 	DRAIN_TICKS = 280,    /* five minutes */
+	FINISHED_CROWDED = 3, /* entries of a group, from which on those of finished connections go early */
 	FREE_ADDRESS_S = 900, /* replies may come after a server's last client has gone */
 	/* lb_server.drained is 0, or the time in steps of two ticks from 1 on, or else this. */
 	DRAIN_OVER = 255,
@@ -19,6 +20,9 @@ static bool must_move(struct lb_env *env, uint64_t word)
 	if ((word & LB_CONN_KIND) != (LB_CONN_LIVE | LB_CONN_UDP) || !server)
 		return false;
 	if (!(word & LB_CONN_COUNTED) && (lb_conn_options(env, word) & LB_POOL_PER_DATAGRAM)) /* it is older than the option */
+		return true;
+	if (!(word & LB_CONN_ONE_WAY) &&
+	    lb_conn_passes_no_reply(word) != ((lb_conn_options(env, word) & LB_POOL_NO_REPLY) == LB_POOL_NO_REPLY))
 		return true;
 	if (server->state != LB_SERVER_DRAIN || !server->drained)
 		return false;
@@ -39,9 +43,58 @@ static void follow_binding(struct lb_env *env, uint32_t index, const struct lb_c
 		lb_conn_remove(env, binding.index, binding.conn.word);
 }
 
-static bool is_crowded(const struct lb_env *env, uint32_t index)
+/* Closed connections stay only while the table has room, because a full one makes each lookup slower. */
+static bool is_in_the_way(const struct lb_env *env, uint32_t index, uint64_t word, uint32_t now)
 {
-	return lb_tags_used(lb_read_once(&env->tables->tags[index / LB_CONN_WAYS])) >= LB_CONN_CROWDED;
+	const uint32_t used = lb_tags_used(lb_read_once(&env->tables->tags[index / LB_CONN_WAYS]));
+
+	if (used < FINISHED_CROWDED || (lb_conn_lingers(word) && lb_conn_idle(word, now) < LB_TICKS_REST))
+		return false;
+	return lb_conn_is_spent(&env->tables->conns[index], word, now, used);
+}
+
+/* Reads both entries of a translated connection that is open, if its client's still has this word. */
+static bool read_open(struct lb_env *env, uint32_t index, uint64_t word, struct entry *client, struct entry *reply)
+{
+	if ((word & (LB_CONN_KIND | LB_CONN_ONE_WAY)) != LB_CONN_LIVE || !lb_conn_is_open(word))
+		return false;
+	if (!entry_read(env->tables, index, client) || client->conn.word != word)
+		return false;
+	return entry_find(env, entry_opposite(client), reply) && lb_conn_is_mate(env, &client->conn, &reply->conn);
+}
+
+/* An open connection's reply's entry would outlive its client's (lb_note.h). */
+static void expire(struct lb_env *env, uint32_t index, uint64_t word)
+{
+	struct entry client, reply;
+	const bool has_reply = read_open(env, index, word, &client, &reply);
+
+	if (lb_conn_remove(env, index, word) && has_reply && !lb_conn_awaits_ack(word))
+		lb_conn_remove(env, reply.index, reply.conn.word);
+}
+
+/*
+ * A client that ignores its server counts as having reset the connection, which its next ACK would undo. Behind ECMP its ACKs may
+ * pass another node, so there only a want of ports ends it.
+ */
+static bool end_if_abandoned(struct lb_env *env, uint32_t index, uint64_t word, uint32_t now)
+{
+	const int32_t patience = word & LB_CONN_FIN_SERVER ? LB_TICKS_ABANDONED : LB_TICKS_UNACKNOWLEDGED;
+	const uint64_t reset = lb_conn_next(word, now, LB_CONN_RESET);
+	struct entry client, reply;
+
+	if (LB_ONCE(env->tables->director->awaits) && !(lb_conn_options(env, word) & LB_POOL_BY_ARP))
+		return false;
+	if (lb_conn_idle(word, now) < patience || !read_open(env, index, word, &client, &reply))
+		return false;
+	if (!lb_conn_ignored_for(word, reply.conn.word, now))
+		return false;
+	if (!__sync_bool_compare_and_swap(&env->tables->conns[index].word, word, reset))
+		return false;
+	lb_server_load_add(env, word, lb_conn_load(reset) - lb_conn_load(word));
+	__sync_bool_compare_and_swap(&env->tables->conns[reply.index].word, reply.conn.word,
+				     lb_conn_next(reply.conn.word, now, LB_CONN_RESET));
+	return true;
 }
 
 static void sweep_entry(struct lb_env *env, uint32_t index, uint32_t now)
@@ -53,9 +106,14 @@ static void sweep_entry(struct lb_env *env, uint32_t index, uint32_t now)
 
 	if (!word)
 		return;
-	if (idle >= lb_conn_timeout(env, conn.addrs, word) ||
-	    (lb_conn_lingers(word) && idle >= LB_TICKS_REST && is_crowded(env, index))) {
+	if (is_in_the_way(env, index, word, now)) {
 		lb_conn_remove(env, index, word);
+	} else if (idle >= lb_conn_timeout(env, conn.addrs, word)) {
+		expire(env, index, word);
+	} else if ((word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_RECORD)) {
+		leases_adopt_record(env, index, now);
+	} else if (lb_conn_awaits_ack(word) && end_if_abandoned(env, index, word, now)) {
+		return;
 	} else if (must_move(env, word)) {
 		follow_binding(env, index, &conn, now, true);
 		lb_conn_remove(env, index, word);
@@ -71,6 +129,7 @@ void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t
 {
 	struct lb_env env = {.tables = t};
 
+	leases_follow_crowding(t, now_ns);
 	for (uint32_t group = first_group; group < t->groups && group - first_group < count; group++)
 		for (uint64_t used = lb_read_once(&t->tags[group]) & LB_BYTES(0x80); used; used &= used - 1)
 			sweep_entry(&env, group * LB_CONN_WAYS + lb_tags_way(used), (uint32_t)(now_ns >> LB_TICK_SHIFT));

@@ -172,6 +172,8 @@ void servers_adopt(struct dataplane *dp)
 		return;
 	director_filter_servers(t);
 	filter_machine(t);
+	if (!t->director->load_shift && !xdp_maps_wake_servers(&dp->maps)) /* its closed connections get their leases */
+		director_sweep(t, 0, t->groups, dp_clock_ns(CLOCK_MONOTONIC_COARSE));
 }
 
 void servers_follow_sync(struct dataplane *dp, bool addresses_changed)

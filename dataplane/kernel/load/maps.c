@@ -242,6 +242,7 @@ static void fill_tables(struct xdp_maps *m)
 	    .director.loads = at[XDP_MAP_SERVER_LOADS],
 	    .director.tags = at[XDP_MAP_TAGS],
 	    .director.conns = at[XDP_MAP_CONNS],
+	    .director.leases = at[XDP_MAP_LEASES],
 	    .director.cell_count = entries[XDP_MAP_CELLS] * SLOTS_PER_ENTRY,
 	    .director.pool_count = entries[XDP_MAP_POOLS],
 	    .director.server_count = usable_entries(m, XDP_MAP_SERVERS, XDP_MAP_SERVER_STATS),
@@ -299,7 +300,7 @@ static int add(struct xdp_maps *m, enum xdp_map map, int fd)
 /* The daemon of an earlier release may still run. Its programs then refer to none of the maps that it lacks. */
 static bool may_lack(const struct xdp_maps *m, enum xdp_map map)
 {
-	if (map == XDP_MAP_DIRECTOR_STATE)
+	if (map == XDP_MAP_DIRECTOR_STATE || map == XDP_MAP_LEASES)
 		return m->mode != XDP_MAPS_WRITE;
 	return map > XDP_MAP_SAMPLES &&
 	       (map_rows[map].mapping == MAPPING_NEVER || (map_feature(map) == FOR_NODE && m->mode != XDP_MAPS_WRITE));

@@ -24,7 +24,7 @@
 #include "tests/unit/lbtables/director/site.h"
 
 enum { QUARTER_SHIFT = LB_TICK_SHIFT - 2, MARGIN_NS = 20000000 };
-enum { GROUPS = 32, CELLS = 4096, SERVERS = 512, ADDRESSES6 = 4, SKIPPED = 77 };
+enum { GROUPS = 32, LEASE_BUCKETS = LB_LEASE_PAGE_BUCKETS, CELLS = 4096, SERVERS = 512, ADDRESSES6 = 4, SKIPPED = 77 };
 enum { SERVICES = (int)HISTORY_SERVICES > FAMILIES_SERVICES ? (int)HISTORY_SERVICES : FAMILIES_SERVICES, POOLS = SERVICES + 2 };
 
 /* All that the director reads or writes, as far as a history reaches. */
@@ -36,6 +36,7 @@ struct state {
 	struct lb_server servers[SERVERS];
 	uint64_t loads[SERVERS << LB_LINE_SHIFT], tags[GROUPS];
 	struct lb_conn conns[GROUPS * LB_CONN_WAYS];
+	struct lb_lease_bucket leases[LEASE_BUCKETS];
 	struct lb_pool6 pools6[POOLS];
 	struct lb_server6 servers6[SERVERS];
 	struct lb_conn6 conns6[GROUPS * LB_CONN_WAYS];
@@ -60,6 +61,7 @@ static void transfer(struct state *s, const struct lb_director_tables *t, bool t
 	TRANSFER(s->loads, t->loads);
 	TRANSFER(s->tags, t->tags);
 	TRANSFER(s->conns, t->conns);
+	TRANSFER(s->leases, t->leases);
 	if (maps.tables.director.ipv6.pools) {
 		TRANSFER(s->pools6, t->ipv6.pools);
 		TRANSFER(s->servers6, t->ipv6.servers);
@@ -73,6 +75,16 @@ static void shift(const struct lb_director_tables *t, uint32_t ticks)
 {
 	for (struct lb_conn *c = t->conns; c < t->conns + GROUPS * LB_CONN_WAYS; c++)
 		c->word += c->word ? (uint64_t)ticks << 32 : 0;
+	for (uint32_t i = 0; i < LEASE_BUCKETS * LB_LEASE_WAYS; i++) {
+		const uint64_t mask = (LB_LEASE_TICKS - 1) << LB_LEASE_TICK_SHIFT;
+		uint64_t *word = &t->leases[i / LB_LEASE_WAYS].way[i % LB_LEASE_WAYS].word;
+
+		if (*word)
+			*word = (*word & ~mask) | ((*word + (ticks << LB_LEASE_TICK_SHIFT)) & mask);
+	}
+	for (uint16_t *scarcity = t->state->scarcity; scarcity < t->state->scarcity + SERVERS; scarcity++)
+		if (*scarcity)
+			*scarcity = (uint16_t)(*scarcity + ticks * LB_PROBE_STEPS);
 	for (struct lb_server *s = t->servers; s < t->servers + SERVERS; s++) {
 		s->path_mtu_at += s->path_mtu ? ticks : 0;
 		if (s->forward < LB_FORWARD_DR && s->refusal)
@@ -222,6 +234,26 @@ static const char *compare_in_process(const struct outcome *o, struct packet *wa
 														  : NULL;
 }
 
+/*
+ * The ticks in which an open connection's request also writes the reply's entry differ between the history's clock and the
+ * kernel's. So either side may have left that entry's time as it was. leases_test.c bounds the lag.
+ */
+static bool is_same_state(struct state *got, const struct state *want, const struct state *before, const struct outcome *o)
+{
+	const uint32_t open = LB_CONN_LIVE | LB_CONN_REPLY | LB_CONN_ESTABLISHED;
+
+	for (uint32_t i = 0; o->action != LB_DIRECT_TO_CLIENT && i < GROUPS * LB_CONN_WAYS; i++) {
+		const uint64_t old = before->conns[i].word, wanted = want->conns[i].word;
+		uint64_t *word = &got->conns[i].word;
+
+		if ((old & (open | LB_CONN_KIND | LB_CONN_CLOSING)) != open || (uint32_t)(*word ^ wanted))
+			continue;
+		if (*word == old || wanted == old)
+			*word = wanted;
+	}
+	return !memcmp(got, want, sizeof(*got));
+}
+
 static void run_in_process(const struct lb_env *env, struct state *before, const struct state *after, const struct packet *in,
 			   const struct outcome *o, struct packet *want)
 {
@@ -247,7 +279,7 @@ static void run_in_process(const struct lb_env *env, struct state *before, const
 	} while (quarter != kernel_quarter(NULL));
 	shift(&maps.tables.director, 0 - ticks);
 	transfer(&got, &maps.tables.director, false);
-	problem = memcmp(&got, after, sizeof(got)) ? "the tables" : compare_in_process(o, want, &frame);
+	problem = is_same_state(&got, after, before, o) ? compare_in_process(o, want, &frame) : "the tables";
 	if (!problem)
 		return;
 	fprintf(stderr, "frame %u, in process: %s. Action %d, reason %u; verdict %u, reason %u\n", frames, problem, o->action,
@@ -302,7 +334,7 @@ static void compare(const struct lb_env *history, const struct packet *frame, bo
 		if (!problem && counted(&o) - count != (o.reason >= LB_REASON_DIRECTOR_FIRST))
 			problem = "the counter";
 		/* tc's second decision on a frame that XDP has passed need not be idle, but changes no bytes. */
-		if (!problem && (xdp || path != PATH_XDP) && memcmp(&got, &want, sizeof(got)))
+		if (!problem && (xdp || path != PATH_XDP) && !is_same_state(&got, &want, &before, &o))
 			problem = "the tables";
 		if (problem) {
 			fprintf(stderr, "frame %u, path %u: %s. Action %d, reason %u, returned %d\n", frames, path, problem,

@@ -85,6 +85,7 @@ static struct outcome send_damaged_too(struct lb_env *env, struct packet *p, boo
 	tables.director.conns = to->conns;
 	tables.director.ipv6.conns = to->ipv6.conns;
 	tables.director.servers = to->servers;
+	tables.director.leases = to->leases;
 	tables.director.loads = to->loads;
 	shadow->env.tables = &tables;
 	shadow->env.now_ns = env->now_ns;

@@ -33,6 +33,7 @@ struct slot {
 	bool hashed;  /* the ring chose the server */
 	uint32_t reloads;
 	struct outcome seen; /* by the server */
+	uint64_t unanswered; /* when the server has first sent since the client did; 0: it has not */
 	uint64_t last;       /* when the director saw a packet of it */
 };
 
@@ -138,9 +139,24 @@ static bool has_given_way(const struct history *h, const struct slot *c)
 	return !request || !reply;
 }
 
+/* docs/servers.md: the client has ignored its server's retransmissions, or has not followed its close while room is scarce. */
+static bool is_abandoned(const struct history *h, const struct slot *c)
+{
+	const uint64_t patience_s = c->fin_server || h->options.few_ports ? 120 : 299;
+	const uint64_t ignored_s = (now(h) - c->unanswered) / BED_SECOND;
+
+	if (c->udp || c->phase != OPEN || is_one_way(c))
+		return false;
+	if (c->fin_server && now(h) - c->last >= 66 * BED_SECOND && h->options.few_ports)
+		return true;
+	if (c->fin_server && now(h) - c->last >= 120 * BED_SECOND && h->options.crowded)
+		return true;
+	return c->unanswered && c->last != c->unanswered && (ignored_s >= patience_s || ignored_s >= h->tcp_s);
+}
+
 static bool is_alive(const struct history *h, const struct slot *c)
 {
-	return c->phase != IDLE && now(h) - c->last <= promise_s(h, c) * BED_SECOND && !has_given_way(h, c);
+	return c->phase != IDLE && now(h) - c->last <= promise_s(h, c) * BED_SECOND && !has_given_way(h, c) && !is_abandoned(h, c);
 }
 
 static void end(struct slot *c, bool lingers)
@@ -273,6 +289,7 @@ static void begin(struct history *h, struct slot *c)
 	c->phase = c->udp ? OPEN : SYN_SENT;
 	c->fin_client = c->fin_server = c->hashed = false;
 	c->last = now(h);
+	c->unanswered = 0;
 	c->reloads = c->service->reloads;
 	check_port(h, c);
 	BED_CHECK(state_of(c->service, &o) != LB_SERVER_DOWN && (!c->udp || state_of(c->service, &o) <= LB_SERVER_DRAIN));
@@ -297,6 +314,7 @@ static bool client_sends(struct history *h, struct slot *c, uint8_t flags)
 	BED_CHECK(is_same_flow(&o, &c->seen));
 	h->figures->outlived += state > LB_SERVER_DRAIN;
 	c->last = now(h);
+	c->unanswered = 0;
 	return true;
 }
 
@@ -309,6 +327,7 @@ static void server_sends(struct history *h, struct slot *c, uint8_t flags)
 	o = transmit(h, tuple_reverse(c->seen.tuple), flags, c->seen.forward == LB_FORWARD_LOCAL);
 	BED_CHECK(o.action == LB_DIRECT_TO_CLIENT && tuple_equals(o.tuple, tuple_reverse(c->tuple)));
 	c->last = now(h);
+	c->unanswered = c->unanswered ?: now(h);
 }
 
 /* From a router on either side, or from the node's own kernel. */

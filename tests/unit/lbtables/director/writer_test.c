@@ -174,7 +174,7 @@ static void flows_expire_at_their_timeouts(void **state)
 		bed_request(bed, client(0), ends[i].client);
 		bed_reply(bed, &o, ends[i].server);
 		pass(ends[i].seconds);
-		assert_int_equal(bed_audit(bed), 2 + (ends[i].client == TCP_FIN && ends[i].server == TCP_FIN)); /* and a record */
+		assert_int_equal(bed_audit(bed), 2);
 		pass(3);
 		assert_int_equal(bed_audit(bed), 0);
 	}

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_LEASE_H
+#define FL_LBTABLES_DIRECTOR_LB_LEASE_H
+/*
+ * Leases: what each server's TIME-WAIT holds of the node's source ports, so that a closed connection needs no entry of the flow
+ * table.
+ *
+ * A port's lease has one place, beside those of the neighbouring ports towards the same server. A SYN thus judges eight ports by
+ * one read. No lease gives way before it has expired, LB_TICKS_REST after its last change. A connection whose place another lease
+ * has goes without, and its reply's entry then stays for that time (lb_conn_rests_port).
+ *
+ *   a SYN takes the port --> TAKEN --> each FIN: its end --> each FIN is acknowledged --> no longer TAKEN: any SYN that it accepts
+ *
+ * A lease only advises. The reply's entry holds the port, and a long connection's lease expires while it is open.
+ */
+#include "lbtables/director/lb_conn.h"
+
+/* reply: the key of the port's replies. */
+lb_inline uint64_t lb_lease_page(const struct lb_director *director, const struct lb_conn *reply)
+{
+	return lb_flow_hash_words(director->secret, reply->addrs, reply->ports & 0xffffff) >> LB_LEASE_PAGE_SHIFT;
+}
+
+/* The port's low byte. */
+lb_inline uint32_t lb_lease_place(const struct lb_conn *reply)
+{
+	return reply->ports >> 24;
+}
+
+lb_inline struct lb_lease_bucket *lb_lease_bucket_of(struct lb_env *env, uint64_t page, uint32_t place)
+{
+	return lb_env_leases(env, (uint32_t)page * LB_LEASE_PAGE_BUCKETS + place / LB_LEASE_WAYS);
+}
+
+lb_inline struct lb_lease *lb_lease_at(struct lb_env *env, uint64_t page, uint32_t place)
+{
+	struct lb_lease_bucket *bucket = lb_lease_bucket_of(env, page, place);
+
+	return bucket ? &bucket->way[place % LB_LEASE_WAYS] : (struct lb_lease *)0;
+}
+
+lb_inline uint64_t lb_lease_word(uint64_t page, uint32_t now, uint32_t flags)
+{
+	return page << LB_LEASE_PAGE_SHIFT | now % LB_LEASE_TICKS << LB_LEASE_TICK_SHIFT | flags;
+}
+
+/* Another CPU may have read the clock later. The ticks wrap after 39 hours, and an untouched lease then counts for another
+ * minute. */
+lb_inline int32_t lb_lease_idle(uint64_t word, uint32_t now)
+{
+	return (int32_t)((now + LB_TICKS_SETTLED - ((uint32_t)word >> LB_LEASE_TICK_SHIFT)) % LB_LEASE_TICKS) - LB_TICKS_SETTLED;
+}
+
+lb_inline bool lb_lease_is_live(uint64_t word, uint32_t now)
+{
+	return word && lb_lease_idle(word, now) < LB_TICKS_REST;
+}
+
+/* Would Linux's TIME-WAIT refuse the SYN for its timestamp (RFC 7323 section 5)? */
+lb_inline bool lb_lease_is_newer(const struct lb_lease *lease, uint64_t word, const struct lb_numbers *syn)
+{
+	return syn->is_stamped && (word & LB_LEASE_STAMPED) && lb_number_before(syn->stamp, lb_read_once32(&lease->stamp));
+}
+
+/* For the unanswered SYN of d->flow. 0: no TIME-WAIT is in its way. Else it sets d->segment.unstamps. */
+lb_cold int lb_lease_is_inherited(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_lease *lease;
+	struct lb_conn reply;
+	uint64_t page, word;
+
+	if (!director)
+		return 0;
+	lb_conn_key_opposite(&d->flow.conn, &reply);
+	page = lb_lease_page(director, &reply);
+	lease = lb_lease_at(env, page, lb_lease_place(&reply));
+	if (!lease)
+		return 0;
+	word = lb_acquire(lease, word);
+	if (word >> LB_LEASE_PAGE_SHIFT != page || !(word & LB_LEASE_INHERITED) || !lb_lease_is_live(word, d->now))
+		return 0;
+	d->segment.unstamps = lb_lease_is_newer(lease, word, &d->segment.numbers);
+	return 1;
+}
+#endif

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_PORT_PROBE_H
+#define FL_LBTABLES_DIRECTOR_LB_PORT_PROBE_H
+/*
+ * The source ports that a new flow tries, one for each probe. Each is drawn by a secret hash (RFC 6056 section 3.3.2).
+ * A SYN then looks at the leases around that port, and asks less of them the longer it searches:
+ *
+ *   from probe   it takes a port
+ *    0           that has no TIME-WAIT
+ *    8           whose TIME-WAIT accepts the SYN, after half a minute's rest, which a firewall may demand
+ *   16           the same after a tick: Linux drops a SYN that arrives while close() still holds the old socket's lock
+ *   24           the same at once
+ *   28           whose connection has not finished, if lb_source_port.h finds that it has ended
+ *   32           that costs the SYN its timestamp, or that can have no lease
+ */
+#include "lbtables/director/lb_lease.h"
+#include "lbtables/director/lb_port_share.h"
+#include "lbtables/director/lb_proxy.h"
+#include "lbtables/director/lb_source.h"
+#include "lbtables/packet/lb_packet6.h"
+
+enum {
+	LB_PROBES_A_STEP = 8,
+	LB_PROBE_UNFINISHED = 28,
+	LB_PROBE_ANY = 32,
+	LB_PROBES_A_DOUBLING = 4, /* of a window, from LB_PROBE_UNFINISHED on */
+	LB_NO_REPLY_PORTS = 256,  /* enough for a server's NIC and sockets to spread them */
+};
+
+/* The least idle ticks of a finished connection's lease. */
+lb_inline int32_t lb_probe_rest(uint32_t probe)
+{
+	if (probe < 2 * LB_PROBES_A_STEP)
+		return probe < LB_PROBES_A_STEP ? LB_TICKS_REST : LB_TICKS_UNANSWERED + 1;
+	return probe < 3 * LB_PROBES_A_STEP ? 1 : -LB_TICKS_SETTLED;
+}
+
+/* The word with which a SYN takes a lease. */
+lb_inline uint64_t lb_probe_taken(uint64_t page, uint32_t now, uint64_t old)
+{
+	if (!lb_lease_is_live(old, now) || !(old & LB_LEASE_NUMBERED))
+		return lb_lease_word(page, now, LB_LEASE_TAKEN);
+	return lb_lease_word(page, now, LB_LEASE_TAKEN | LB_LEASE_INHERITED | (old & LB_LEASE_STAMPED));
+}
+
+/*
+ * Would the lease's TIME-WAIT accept the SYN? Its number must be above the old client's last (RFC 1122 section 4.2.2.13),
+ * and for Linux its timestamp must not be older. The client with the latest clock would end up with all ports, so later
+ * probes do without the timestamp. Each test is a toss of a coin, so they share one branch.
+ */
+lb_inline bool lb_probe_is_accepted(const struct lb_lease *lease, uint64_t word, const struct lb_directed *d, uint32_t seq,
+				    uint32_t probe)
+{
+	const struct lb_numbers *syn = &d->segment.numbers;
+	uint32_t below = lb_read_once32(&lease->client_end) - seq;
+
+	if (syn->is_stamped && (word & LB_LEASE_STAMPED) && (probe < LB_PROBE_ANY || d->segment.fragment))
+		below &= ~(syn->stamp - lb_read_once32(&lease->stamp));
+	return below >> 31;
+}
+
+/*
+ * Moves d->flow's source port to the best in its bucket, and fills d->lease. 0: this probe takes none of them.
+ * ways: a bit for each that lies in the range. seq: the SYN's, as the server will see it.
+ */
+lb_cold int lb_probe_leases(struct lb_env *env, struct lb_directed *d, uint32_t probe, uint32_t ways, uint32_t seq)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const int32_t rest = lb_probe_rest(probe);
+	const struct lb_lease_bucket *bucket;
+	const struct lb_lease *lease;
+	uint64_t page, word, step;
+	struct lb_conn reply;
+
+	if (!director)
+		return 0;
+	lb_conn_key_opposite(&d->flow.conn, &reply);
+	page = lb_lease_page(director, &reply);
+	bucket = lb_lease_bucket_of(env, page, lb_lease_place(&reply));
+	if (!bucket)
+		return 0;
+	/* The drawn port's cache line comes first. */
+	LB_NO_UNROLL
+	for (step = 0; step < LB_LEASE_WAYS; step++) {
+		const uint64_t way = lb_bounded(lb_lease_place(&reply) % LB_LEASE_WAYS ^ step, LB_LEASE_WAYS - 1);
+
+		lease = &bucket->way[way];
+		word = lb_acquire(lease, word);
+		if (!(ways >> way & 1))
+			continue;
+		if (!lb_lease_is_live(word, d->now))
+			break;
+		if (word >> LB_LEASE_PAGE_SHIFT != page || (word & LB_LEASE_TAKEN) || lb_lease_idle(word, d->now) < rest)
+			continue;
+		if (lb_probe_is_accepted(lease, word, d, seq, probe))
+			break;
+	}
+	if (step == LB_LEASE_WAYS) { /* the drawn port may still do */
+		step = 0;
+		lease = &bucket->way[lb_lease_place(&reply) % LB_LEASE_WAYS];
+		word = lb_acquire(lease, word);
+		if (word >> LB_LEASE_PAGE_SHIFT != page)
+			return probe >= LB_PROBE_ANY;
+		if (probe < LB_PROBE_UNFINISHED)
+			return 0;
+		if ((word & LB_LEASE_NUMBERED) && !lb_probe_is_accepted(lease, word, d, seq, probe))
+			return 0;
+	}
+	d->flow.conn.to_ports ^= (uint32_t)step << 8;
+	d->lease = (struct lb_lease_choice){word, lb_probe_taken(page, d->now, word)};
+	d->segment.unstamps = lb_lease_is_newer(lease, d->lease.next, &d->segment.numbers);
+	return 1;
+}
+
+/* A bit for each port of this one's bucket that lies in the range. */
+lb_inline uint32_t lb_probe_ways(struct lb_port_range range, uint32_t port)
+{
+	const uint32_t first = port / LB_LEASE_WAYS * LB_LEASE_WAYS, end = range.first + range.count;
+	uint32_t ways = (1U << LB_LEASE_WAYS) - 1;
+
+	if (first + LB_LEASE_WAYS > end)
+		ways >>= first + LB_LEASE_WAYS - end;
+	if (first < range.first)
+		ways &= ~0U << (range.first - first);
+	return ways;
+}
+
+/* Does the new flow's port get a lease? */
+lb_inline bool lb_probe_uses_leases(const struct lb_directed *d)
+{
+	return d->opening && d->masquerades && !(d->options & LB_POOL_RESTS_PORTS);
+}
+
+lb_inline uint32_t lb_scaled(uint32_t random, uint32_t count)
+{
+	return (uint32_t)((uint64_t)random * count >> 32);
+}
+
+/*
+ * Draws a port. A window narrows the choice to so many, from a secret place on. While the leases are crowded, that makes each
+ * server use its own again, where it would otherwise seldom meet one.
+ */
+lb_inline uint32_t lb_probe_draw(const struct lb_director *director, const struct lb_directed *d, uint32_t probe,
+				 struct lb_port_range range)
+{
+	/* A SYN that comes again has another timestamp, and tries other ports. A datagram must find those that it shares. */
+	const bool varies = probe >= LB_PROBE_ANY && lb_probe_uses_leases(d) && d->segment.numbers.is_stamped;
+	const uint64_t salt = varies ? (uint64_t)d->segment.numbers.stamp << 32 | probe : probe;
+	const uint32_t random = lb_table_hash(director->secret[1] | 1, d->flow.hash + salt);
+	uint64_t window = d->window;
+	uint32_t place;
+
+	if (probe >= LB_PROBE_UNFINISHED)
+		window <<= (probe - LB_PROBE_UNFINISHED) / LB_PROBES_A_DOUBLING + 1;
+	if (!window || window >= range.count)
+		return range.first + lb_scaled(random, range.count);
+	place = lb_scaled(lb_table_hash(director->secret[0] | 1, d->flow.conn.to_addrs), range.count);
+	place += lb_scaled(random, (uint32_t)window);
+	return range.first + (place < range.count ? place : place - range.count);
+}
+
+/* Writes this probe's source address and port into d->flow's translation. 0: it has none. */
+lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t probe)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_server *server = director ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
+	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
+	struct lb_port_range range = {LB_SOURCE_PORT_FIRST, 65536 - LB_SOURCE_PORT_FIRST};
+	uint32_t port, seq;
+
+	if (!director || !server || !pool)
+		return 0;
+	d->lease.next = 0;
+	d->segment.unstamps = false;
+	if (!d->masquerades && !probe)
+		return 1;
+	if (d->masquerades) {
+		if (lb_source_choose(env, director, server, pool, d, probe))
+			range = (struct lb_port_range){director->shared_first, director->shared_count};
+		range = lb_share_of(env, d->options, d->flow.conn.word & LB_CONN_UDP, probe, range);
+	}
+	if (!range.count)
+		return 0;
+	port = lb_probe_draw(director, d, probe, range);
+	d->flow.conn.to_ports = (d->flow.conn.to_ports & 0xffff0000) | lb_swap16((uint16_t)port);
+	if (!lb_probe_uses_leases(d))
+		return 1;
+	seq = d->segment.numbers.seq;
+	if (d->options & LB_POOL_PROXY)
+		seq -= lb_proxy_length(d->flow.conn.word);
+	return lb_probe_leases(env, d, probe, lb_probe_ways(range, port), seq);
+}
+
+/* A server's SYNs begin at the last step that one has needed in this tick. */
+lb_inline uint32_t lb_probe_first(uint32_t scarcity, uint32_t now)
+{
+	if (scarcity / LB_PROBE_STEPS != (uint16_t)(now * LB_PROBE_STEPS) / LB_PROBE_STEPS)
+		return 0;
+	return scarcity % LB_PROBE_STEPS * LB_PROBES_A_STEP;
+}
+
+lb_inline void lb_probe_note_last(struct lb_director_state *state, const struct lb_directed *d, uint32_t probe)
+{
+	uint16_t *scarcity = &state->scarcity[d->pick.server % LB_SERVERS_MAX];
+	const uint32_t step = probe < LB_PROBE_STEPS * LB_PROBES_A_STEP ? probe / LB_PROBES_A_STEP : LB_PROBE_STEPS - 1;
+
+	if (step * LB_PROBES_A_STEP > lb_probe_first(lb_read_once16(scarcity), d->now))
+		LB_SET(*scarcity, (uint16_t)(d->now * LB_PROBE_STEPS + step));
+}
+#endif
