@@ -119,8 +119,6 @@ void director_filter_servers(struct lb_director_tables *t);
 
 /* Removes expired entries of these groups, and keeps the bindings of open flows alive. */
 void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t count, uint64_t now_ns);
-/* How many of the leases are in use, from a sample. */
-uint32_t director_leases_percent(const struct lb_director_tables *t, uint64_t now_ns);
 /* Frees removed servers without flows, and pools without servers. */
 void director_free_unused(struct lb_director_tables *t);
 /* The same, once a second. It also times drains, and forgets old path MTUs and refusals. */

@@ -29,6 +29,12 @@
 #define LB_ENV_OLD_GROUPS(env) 0U
 #endif
 
+#ifdef __bpf__
+#define lb_fetch(word) ((void)lb_read_once(word))
+#else
+#define lb_fetch(word) __builtin_prefetch(word)
+#endif
+
 #define LB_BYTES(byte) (0x0101010101010101ULL * (byte))
 
 enum {
@@ -225,19 +231,21 @@ lb_inline bool lb_conn_lookup(struct lb_env *env, const struct lb_director *dire
 	return lb_conn_at_home(env, director, l) || lb_conn_find_away(env, director, l);
 }
 
-/* The same for a key that is probably about to be added. It starts to load the key's home, for BPF has no prefetch. */
-lb_inline bool lb_conn_lookup_new(struct lb_env *env, const struct lb_director *director, struct lb_lookup *l)
+/* Starts the loads that a key with this hash needs, so that they overlap with another cache miss. BPF has no prefetch. */
+lb_inline void lb_conn_fetch(struct lb_env *env, const struct lb_director *director, uint64_t hash)
 {
-	const uint64_t hash = lb_conn_hash(director, &l->conn);
-	const struct lb_conn *home = lb_env_conn(env, lb_conn_group(director, hash, 0) * LB_CONN_WAYS + lb_conn_home(hash));
+	const uint32_t group = lb_conn_group(director, hash, 0);
+	const uint64_t *first = lb_env_tags(env, group), *second = lb_env_tags(env, lb_conn_group(director, hash, 1));
+	const struct lb_conn *home = lb_env_conn(env, group * LB_CONN_WAYS + lb_conn_home(hash));
 
-	l->hash = hash;
-	if (home)
-		(void)lb_read_once(&home->word);
-	return lb_conn_find_away(env, director, l);
+	if (!first || !second || !home)
+		return;
+	lb_fetch(&home->word);
+	lb_fetch(first);
+	lb_fetch(second);
 }
 
-/* The same, for paths that few packets take. It ends the deepest chains of calls, so in BPF it calls no function. */
+/* lb_conn_lookup for paths that few packets take. It ends the deepest chains of calls, so in BPF it calls no function. */
 lb_cold int lb_conn_find(struct lb_env *env, struct lb_lookup *l)
 {
 	const struct lb_director *director = env && l ? lb_env_director(env) : (const struct lb_director *)0;

@@ -21,7 +21,18 @@ lb_inline void lb_direct_syn_describe(struct lb_env *env, const struct lb_frame 
 	d->now = LB_ENV_TICK(env);
 }
 
-lb_cold int lb_direct_syn_is_new(struct lb_env *env, struct lb_directed *d)
+/* Does choosing a server write nothing? A rate limit, a binding and a turn do. */
+lb_inline bool lb_direct_syn_may_guess(struct lb_env *env, const struct lb_directed *d)
+{
+	const struct lb_settings *settings = lb_env_settings(env, d->ring);
+	const struct lb_pool *pool = settings ? lb_env_pool(env, LB_PEEK(settings->pool)) : (const struct lb_pool *)0;
+
+	return settings && pool && !LB_PEEK(settings->rate) && !LB_ONCE(pool->affinity_ticks) &&
+	       LB_ONCE(pool->scheduler) != LB_POOL_TURN;
+}
+
+/* It puts the lookup off where it can, so that its cache misses overlap with that of the port's lease. */
+lb_cold int lb_direct_syn_may_open(struct lb_env *env, struct lb_directed *d)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 
@@ -29,7 +40,9 @@ lb_cold int lb_direct_syn_is_new(struct lb_env *env, struct lb_directed *d)
 		return 0;
 	if ((LB_PEEK(director->defers) || LB_ENV_INNER(env, false)) && (lb_ring_options(env, d->ring) & LB_POOL_BY_ARP))
 		return 0;
-	return !lb_conn_lookup_new(env, director, &d->flow);
+	d->flow.hash = lb_conn_hash(director, &d->flow.conn);
+	d->repeat = LB_REPEAT_UNKNOWN;
+	return lb_direct_syn_may_guess(env, d) || !lb_open_repeats(env, d);
 }
 
 /*
@@ -38,6 +51,11 @@ lb_cold int lb_direct_syn_is_new(struct lb_env *env, struct lb_directed *d)
  */
 lb_inline int lb_direct_syn(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
-	return lb_direct_syn_is_new(env, d) ? lb_open(env, hook, d) : LB_DIRECT_UNDECIDED;
+	int action;
+
+	if (!lb_direct_syn_may_open(env, d))
+		return LB_DIRECT_UNDECIDED;
+	action = lb_open(env, hook, d);
+	return d->repeat && lb_open_repeats(env, d) ? LB_DIRECT_UNDECIDED : action;
 }
 #endif

@@ -458,6 +458,9 @@ struct lb_segment {
 	bool unstamps; /* the SYN's source port is usable only without that option */
 };
 
+/* Has a packet in lb_open a flow already? */
+enum lb_repeat { LB_REPEAT_NO, LB_REPEAT_YES, LB_REPEAT_UNKNOWN };
+
 /* A packet in the director, and its verdict. It is this CPU's scratch space, which keeps it off BPF's stack. */
 struct lb_directed {
 	struct lb_lookup flow;  /* of the packet's direction */
@@ -480,6 +483,7 @@ struct lb_directed {
 	/* For lb_direct_write_tunnel. */
 	uint16_t total, id_be, df_be; /* id_be: also a translated fragment's */
 	uint8_t tos;
+	uint8_t repeat; /* enum lb_repeat */
 	uint8_t probe;
 	uint8_t tried;  /* the source ports that a new flow has found in use */
 	uint8_t lapsed; /* of these: those that give way if no other is free */

@@ -279,7 +279,7 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 	}
 	if (port == LB_PROBE_BUSY)
 		return lb_open_adopts(d) ? lb_direct_reset(d) : lb_direct_drop(d, LB_REASON_DROP_SOURCE_PORTS);
-	if (port == LB_PROBE_RACE)
+	if (port == LB_PROBE_RACE || (d->repeat && lb_open_repeats(env, d)))
 		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (port == LB_PROBE_FULL)
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
@@ -350,8 +350,8 @@ lb_cold int lb_open_awaits_copy(struct lb_env *env, struct lb_directed *d)
 }
 
 /*
- * Makes the flow of a packet whose lookup in d->flow has missed. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_EDIT, or a
- * refusal, or LB_DIRECT_IPV6 with d->pick.server for lb_direct6.
+ * Makes the flow of a packet whose lookup in d->flow has missed, as far as d->repeat knows. Returns LB_DIRECT_TO_SERVER or
+ * LB_DIRECT_EDIT, or a refusal, or LB_DIRECT_IPV6 with d->pick.server for lb_direct6.
  */
 lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {

@@ -79,6 +79,9 @@ lb_cold int lb_probe_leases(struct lb_env *env, struct lb_directed *d, uint32_t 
 	bucket = lb_lease_bucket_of(env, page, lb_lease_place(&reply));
 	if (!bucket)
 		return 0;
+	lb_fetch(&bucket->way[0].word);
+	lb_fetch(&bucket->way[LB_LEASE_WAYS / 2].word);
+	lb_conn_fetch(env, director, d->flow.hash);
 	/* The drawn port's cache line comes first. */
 	LB_NO_UNROLL
 	for (step = 0; step < LB_LEASE_WAYS; step++) {

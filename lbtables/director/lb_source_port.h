@@ -178,7 +178,9 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d)
 	if (!director)
 		return LB_PROBE_FULL;
 	lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
-	is_held = lb_conn_lookup_new(env, director, &d->other);
+	d->other.hash = lb_conn_hash(director, &d->other.conn);
+	lb_conn_fetch(env, director, d->other.hash);
+	is_held = lb_conn_find_away(env, director, &d->other);
 	if (is_held) {
 		const bool returns = lb_conn_is_mate(env, &d->flow.conn, &d->other.conn);
 
@@ -206,6 +208,21 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d)
 	return LB_PROBE_TAKEN;
 }
 
+/* Makes up for a lookup that lb_direct_syn.h has put off. It must come before the first write. */
+lb_cold int lb_open_repeats(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director)
+		return 1;
+	if (d->repeat == LB_REPEAT_UNKNOWN) {
+		lb_conn_fetch(env, director, d->flow.hash);
+		d->record = d->flow;
+		d->repeat = lb_conn_find_away(env, director, &d->record) ? LB_REPEAT_YES : LB_REPEAT_NO;
+	}
+	return d->repeat;
+}
+
 /* enum lb_probe. An open connection must keep its client's port. */
 lb_cold int lb_open_port(struct lb_env *env, struct lb_directed *d, uint32_t adopts)
 {
@@ -222,7 +239,11 @@ lb_cold int lb_open_port(struct lb_env *env, struct lb_directed *d, uint32_t ado
 	}
 	LB_NO_UNROLL
 	for (uint64_t i = 0; i < LB_PORT_PROBES && d->probe < LB_PORT_PROBES; i++) {
-		result = lb_port_propose(env, d, d->probe) ? lb_port_take(env, d) : LB_PROBE_BUSY;
+		const bool has_port = lb_port_propose(env, d, d->probe);
+
+		if (d->repeat && lb_open_repeats(env, d))
+			return LB_PROBE_RACE;
+		result = has_port ? lb_port_take(env, d) : LB_PROBE_BUSY;
 		if (result < LB_PROBE_BUSY || adopts)
 			break;
 		d->probe++;

@@ -219,6 +219,7 @@ lb_inline int lb_direct_decide(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_
 {
 	if (action == LB_DIRECT_TRACK)
 		action = lb_track(env, hook, d);
+	d->repeat = LB_REPEAT_NO;
 	return action == LB_DIRECT_OPEN ? lb_open(env, hook, d) : action;
 }
 #endif

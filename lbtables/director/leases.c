@@ -6,8 +6,8 @@
 
 enum { SAMPLES = 1024, CROWDED_PERCENT = 50, WINDOW_MIN = 64 };
 
-/* Pages differ much, and the leases of one little. */
-uint32_t director_leases_percent(const struct lb_director_tables *t, uint64_t now_ns)
+/* From a sample. */
+static uint32_t percent_live(const struct lb_director_tables *t, uint64_t now_ns)
 {
 	const uint64_t count = (uint64_t)lb_lease_buckets(t->groups) * LB_LEASE_WAYS;
 	uint32_t live = 0;
@@ -44,7 +44,7 @@ void leases_follow_crowding(struct lb_director_tables *t, uint64_t now_ns)
 	const uint32_t room = lb_lease_buckets(t->groups) * LB_LEASE_WAYS / (100 / CROWDED_PERCENT);
 	uint32_t window = 0;
 
-	if (director_leases_percent(t, now_ns) > CROWDED_PERCENT) {
+	if (percent_live(t, now_ns) > CROWDED_PERCENT) {
 		window = room / (count_busy(t) ?: 1);
 		if (window < WINDOW_MIN)
 			window = WINDOW_MIN;
