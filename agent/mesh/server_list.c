@@ -69,27 +69,51 @@ static const char *state_of(const struct lb_server *entry, const struct names_ba
 	}
 }
 
-/* Estimates each server's flows whose ports a new flow may take at once, from a part of the table. */
-static void count_ended(const struct lb_director_tables *t, uint32_t *ended)
+/* A server's inactive flows in a part of the table, and those of them whose ports a new flow may take. */
+struct sampled {
+	uint16_t inactive, ended;
+};
+
+/* A connection counts by its client's entry, which may outlast the other. Only the reply's entry knows of a datagram's answer. */
+static bool has_ended(const struct lb_director_tables *t, uint64_t word, uint32_t now)
+{
+	const uint32_t options = t->pools[t->servers[lb_conn_server(word)].pool % LB_POOLS_MAX].options;
+
+	if (word & LB_CONN_UDP)
+		return word & LB_CONN_REPLY ? lb_conn_is_replied(word) : lb_conn_passes_no_reply(word);
+	if ((word & LB_CONN_REPLY) || !(word & LB_CONN_CLOSING))
+		return false;
+	if (lb_conn_is_open(word))
+		return (word & LB_CONN_FIN_SERVER) && lb_conn_idle(word, now) >= LB_TICKS_ABANDONED;
+	return !(options & LB_POOL_RESTS_PORTS);
+}
+
+static void sample_flows(const struct lb_director_tables *t, struct sampled *by_server)
 {
 	enum { GROUPS_READ = 1 << 14 };
 	const uint32_t groups = t->groups < GROUPS_READ ? t->groups : GROUPS_READ;
+	const uint32_t now = (uint32_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT);
 
 	for (uint32_t i = 0; t->conns && i < groups * LB_CONN_WAYS; i++) {
 		const uint64_t word = lb_read_once(&t->tags[i / LB_CONN_WAYS]) ? lb_read_once(&t->conns[i].word) : 0;
-		const uint32_t id = lb_conn_server(word);
-		const bool reuses = !(t->pools[t->servers[id].pool % LB_POOLS_MAX].options & LB_POOL_RESTS_PORTS);
+		struct sampled *server = &by_server[lb_conn_server(word)];
 
-		if ((word & LB_CONN_RECORD) == LB_CONN_REPLY &&
-		    (word & LB_CONN_UDP ? lb_conn_is_replied(word) : reuses && (word & LB_CONN_CLOSING) && !lb_conn_is_open(word)))
-			ended[id] += t->groups / groups;
+		if ((word & (LB_CONN_LIVE | LB_CONN_BINDING)) != LB_CONN_LIVE)
+			continue;
+		if (server->inactive == UINT16_MAX || server->ended == UINT16_MAX)
+			continue;
+		if (lb_conn_load(word) == LB_LOAD_INACTIVE)
+			server->inactive++;
+		if (has_ended(t, word, now))
+			server->ended++;
 	}
 }
 
 /* Each protocol and target port has source ports of its own. This assumes that the flows are spread over them. */
 static double ports_used(const struct lb_director_tables *t, const struct server_row *row, const struct server_pool *service,
-			 uint32_t ended)
+			 struct sampled sampled)
 {
+	const double ended = sampled.inactive ? (double)row->inactive * sampled.ended / sampled.inactive : 0;
 	const double held = (double)row->active + row->inactive - ended;
 	const struct lb_pool *pool = &t->pools[row->entry.pool];
 	const struct lb_pool6 *pool6 = t->ipv6.pools && ip_address_is6(row->real) ? &t->ipv6.pools[row->entry.pool] : NULL;
@@ -182,7 +206,8 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 {
 	const struct lb_tables *tables = dp_view_tables(view);
 	const struct lb_director_tables *t = &tables->director;
-	uint32_t room = 0, ended[LB_SERVERS_MAX] = {0};
+	struct sampled sampled[LB_SERVERS_MAX] = {0};
+	uint32_t room = 0;
 	int32_t corrections[LB_SERVERS_MAX] = {0};
 	bool has_removed = false;
 
@@ -198,7 +223,7 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 	if (!list->rows || !list->pools || check_verdicts_read(run_dir ? run_dir : DP_RUN_DIR, &list->verdicts) == -ENOMEM)
 		return -ENOMEM;
 	name_pools(list, tables, names, has_removed);
-	count_ended(t, ended);
+	sample_flows(t, sampled);
 	if (t->conns)
 		director_correct_active(t, dp_clock_ns(CLOCK_MONOTONIC_COARSE), corrections);
 	for (uint32_t id = 1; id < LB_SERVERS_MAX && list->count < room; id++) {
@@ -210,7 +235,7 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		*row = (struct server_row){.id = id, .entry = entry, .real = ip_address_of6(director_server_address(&entry))};
 		read_route(row, t);
 		describe(list, row, t, names);
-		row->ports_used = ports_used(t, row, &list->pools[entry.pool], ended[id]);
+		row->ports_used = ports_used(t, row, &list->pools[entry.pool], sampled[id]);
 		row->active = (uint32_t)MAX((int64_t)row->active + corrections[id], 0);
 		row->inactive = (uint32_t)MAX((int64_t)row->inactive - corrections[id], 0);
 		dp_view_server(view, id, &row->traffic);

@@ -24,9 +24,9 @@ enum {
 	LB_CONN_GROUPS_MAX = 1 << 23,
 	LB_SERVER_FILTER_WORDS = 1024,
 	LB_SOURCE_PORT_FIRST = 1024,
-	LB_PORT_PROBES = 128, /* for a new flow's source port */
-	LB_PROBE_STEPS = 4,   /* lb_port_probe.h */
-	LB_LINE_SHIFT = 3,    /* a cache line has 2^3 words */
+	LB_PORT_PROBES = 128,    /* for a new flow's source port */
+	LB_SCARCITY_LEVELS = 16, /* lb_port_probe.h */
+	LB_LINE_SHIFT = 3,       /* a cache line has 2^3 words */
 	LB_IP_ID_COUNTERS = 64,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
@@ -89,7 +89,7 @@ struct lb_director_state {
 	uint64_t machine_addresses[LB_SERVER_FILTER_WORDS];
 	/* The sweep's, while the leases are crowded: the ports that a server's new connections try first. 0: all. */
 	uint32_t port_window, reserved[15];
-	uint16_t scarcity[LB_SERVERS_MAX]; /* lb_probe_first; a server's changes at most three times in a tick */
+	uint16_t scarcity[LB_SERVERS_MAX]; /* lb_probe_first; a server's changes a few times in a tick */
 	/* At lb_cursor_place: the least weight of a pool's round << 32 | the position of its next member. */
 	uint64_t cursors[LB_POOLS_MAX];
 	uint64_t ip_ids[LB_IP_ID_COUNTERS << LB_LINE_SHIFT]; /* lb_datagram.h */

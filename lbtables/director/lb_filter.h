@@ -20,9 +20,10 @@ lb_inline void lb_filter_add(uint64_t *filter, uint32_t bit)
 		__sync_fetch_and_or(&filter[bit / 64 % LB_SERVER_FILTER_WORDS], 1ULL << (bit % 64));
 }
 
+/* In host order, the golden ratio keeps the addresses of a subnet apart. */
 lb_inline uint32_t lb_filter_bit_of_address(uint32_t address_be)
 {
-	return (uint32_t)(address_be * 0x9e3779b97f4a7c15ULL >> 48);
+	return (uint32_t)(LB_BE32(address_be) * 0x9e3779b97f4a7c15ULL >> 48);
 }
 
 /* The filter's bit for a reply's source. */

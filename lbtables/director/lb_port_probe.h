@@ -21,6 +21,7 @@
 
 enum {
 	LB_PROBES_A_STEP = 8,
+	LB_LEVELS_A_STEP = 4,
 	LB_PROBE_UNFINISHED = 28,
 	LB_PROBE_ANY = 32,
 	LB_PROBES_A_DOUBLING = 4, /* of a window, from LB_PROBE_UNFINISHED on */
@@ -194,20 +195,29 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	return lb_probe_leases(env, d, probe, lb_probe_ways(range, port), seq);
 }
 
-/* A server's SYNs begin at the last step that one has needed in this tick. */
+/*
+ * A server's scarcity lets its SYNs skip the steps that are in vain. It is a tick above a level, which rises with each SYN that
+ * needs a later step, and falls by a step in each tick. One unlucky SYN thus costs the other ports no rest.
+ */
+lb_inline uint32_t lb_probe_level(uint32_t scarcity, uint32_t now)
+{
+	const uint32_t ticks = (now - scarcity / LB_SCARCITY_LEVELS) % (65536 / LB_SCARCITY_LEVELS);
+	const uint32_t level = scarcity % LB_SCARCITY_LEVELS;
+
+	return level > ticks * LB_LEVELS_A_STEP ? level - ticks * LB_LEVELS_A_STEP : 0;
+}
+
 lb_inline uint32_t lb_probe_first(uint32_t scarcity, uint32_t now)
 {
-	if (scarcity / LB_PROBE_STEPS != (uint16_t)(now * LB_PROBE_STEPS) / LB_PROBE_STEPS)
-		return 0;
-	return scarcity % LB_PROBE_STEPS * LB_PROBES_A_STEP;
+	return lb_probe_level(scarcity, now) / LB_LEVELS_A_STEP * LB_PROBES_A_STEP;
 }
 
 lb_inline void lb_probe_note_last(struct lb_director_state *state, const struct lb_directed *d, uint32_t probe)
 {
 	uint16_t *scarcity = &state->scarcity[d->pick.server % LB_SERVERS_MAX];
-	const uint32_t step = probe < LB_PROBE_STEPS * LB_PROBES_A_STEP ? probe / LB_PROBES_A_STEP : LB_PROBE_STEPS - 1;
+	const uint32_t level = lb_probe_level(lb_read_once16(scarcity), d->now);
 
-	if (step * LB_PROBES_A_STEP > lb_probe_first(lb_read_once16(scarcity), d->now))
-		LB_SET(*scarcity, (uint16_t)(d->now * LB_PROBE_STEPS + step));
+	if (probe / LB_PROBES_A_STEP > level / LB_LEVELS_A_STEP && level + LB_LEVELS_A_STEP < LB_SCARCITY_LEVELS)
+		LB_SET(*scarcity, (uint16_t)(d->now * LB_SCARCITY_LEVELS + level + 1));
 }
 #endif

@@ -38,6 +38,8 @@ STEPS = [
     Step("director/history", f"FL_ROUNDS=250 {DIRECTOR}/test_director_history"),
     Step("director/failover", f"{DIRECTOR}/test_director_failover", times=50),
     Step("director/site", f"FL_SECONDS=70 {DIRECTOR}/test_director_site"),
+    Step("director/leases", f"FL_ROUNDS=50 {DIRECTOR}/test_director_leases"),
+    Step("director/abandoned", f"FL_SECONDS=3600 {DIRECTOR}/test_director_abandoned"),
     Step("director/race", f"FL_STEPS=20000000 {DIRECTOR}/test_director_race"),
     Step("director/preemption", f"FL_STEPS=1000000 {DIRECTOR}/test_director_preemption", times=20),
     Step("director/builds", f"{UNIT}/test_bpf_director; {DIRECTOR}/test_director_pool", times=50),

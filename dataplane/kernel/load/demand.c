@@ -14,7 +14,7 @@ enum {
 	VIAS_BESIDES = 2 + 256, /* set_vias in apply.c: aliases and hairpins */
 	/* A growth takes a second or two, in which the table must not fill up. */
 	EARLY_PERCENT = 25,
-	CONNS_EARLY_PERCENT = 12, /* a short connection has three entries */
+	CONNS_EARLY_PERCENT = 12, /* entries of closed connections are reused from about twice that on */
 	CONNS_FAST_PERCENT = 4,   /* between two looks */
 	CONNS_CROWDED_PERCENT = 40,
 	LATE_PERCENT = 75,

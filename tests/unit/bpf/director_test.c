@@ -84,7 +84,7 @@ static void shift(const struct lb_director_tables *t, uint32_t ticks)
 	}
 	for (uint16_t *scarcity = t->state->scarcity; scarcity < t->state->scarcity + SERVERS; scarcity++)
 		if (*scarcity)
-			*scarcity = (uint16_t)(*scarcity + ticks * LB_PROBE_STEPS);
+			*scarcity = (uint16_t)(*scarcity + ticks * LB_SCARCITY_LEVELS);
 	for (struct lb_server *s = t->servers; s < t->servers + SERVERS; s++) {
 		s->path_mtu_at += s->path_mtu ? ticks : 0;
 		if (s->forward < LB_FORWARD_DR && s->refusal)

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "lbtables/rules/ring.h"
+#include "lbtables/director/lb_filter.h"
 #include "tests/unit/lbtables/director/cases.h"
 
 static uint64_t digest(void)
@@ -188,6 +189,56 @@ static void flows_expire_at_their_timeouts(void **state)
 	assert_int_equal(bed_audit(bed), 0);
 }
 
+/* How many of a thousand clients the fast path would take for servers. */
+static uint32_t count_mistaken(void)
+{
+	const struct lb_director_tables *t = &bed->tables.director;
+	uint32_t count = 0;
+	uint64_t seed = 1;
+
+	for (uint32_t i = 0; i < 1000; i++)
+		count += lb_may_be_from_server(t->director, t->state, &(struct lb_conn){.addrs = bed_below(&seed, UINT32_MAX)});
+	return count;
+}
+
+static void old_servers_and_port_ranges_leave_clients_on_the_fast_path(void **state)
+{
+	const struct lb_director_tables *t = &bed->tables.director;
+
+	(void)state;
+	service.balancing.scheduler = BALANCING_RR;
+	service.server_count = 1000;
+	memset(t->director->filter, 0xff, sizeof(t->director->filter));
+	for (uint32_t change = 0; change < 12; change++) {
+		for (uint32_t i = 1; i <= service.server_count; i++)
+			servers[i] = bed_server(1000 * change + i, LB_FORWARD_FULLNAT, 1);
+		apply();
+		pass(1);
+	}
+	assert_true(count_mistaken() > 100);
+	service.server_count = 1;
+	apply();
+	for (int second = 0; second <= 900; second++)
+		pass(1);
+	assert_in_range(count_mistaken(), 0, 1);
+	assert_true(lb_may_be_from_server(t->director, t->state, &(struct lb_conn){.addrs = servers[1].addr_be}));
+}
+
+static void neighbouring_servers_share_no_cache_line(void **state)
+{
+	static uint16_t owners[LB_SERVERS_MAX];
+
+	(void)state;
+	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
+		const uint32_t place = lb_load_place(bed->tables.director.director, id);
+
+		assert_int_equal(owners[place], 0);
+		for (uint32_t word = place / 8 * 8; word < place / 8 * 8 + 8; word++)
+			assert_true(!owners[word] || id - owners[word] >= 2048);
+		owners[place] = (uint16_t)id;
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -199,6 +250,8 @@ int main(void)
 	    CASE(a_full_table_of_cells_still_takes_a_verdict),
 	    CASE(source_ports_avoid_the_kernels_own),
 	    CASE(flows_expire_at_their_timeouts),
+	    CASE(old_servers_and_port_ranges_leave_clients_on_the_fast_path),
+	    CASE(neighbouring_servers_share_no_cache_line),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,230 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Clients that vanish, and datagrams that expect nothing, hold no source port for long. FL_SEED; FL_SECONDS, simulated. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/unit/lbtables/director/dialogue.h"
+
+enum { RATE = 300, IDLE_CLIENTS = 1000, GROUPS = 1 << 16 };
+
+/* When the client leaves, and for how long Linux then retransmits: a closed socket 8 times, an open one 15 times. */
+enum leaving { BEFORE_FIN, AFTER_FIN, BEFORE_DATA, LEAVINGS };
+static const uint32_t retransmissions[LEAVINGS] = {[BEFORE_FIN] = 8, [BEFORE_DATA] = 15};
+
+struct abandoned {
+	struct dialogue dialogue;
+	enum leaving leaving;
+	bool is_reset;
+};
+
+static uint64_t seed;
+
+/* The holder among README.md's three nodes, with one server. */
+static void serve_as_holder(void)
+{
+	static uint32_t source_be;
+
+	source_be = htonl(BED_VIP);
+	bed_close(bed);
+	bed = bed_open(GROUPS, seed);
+	bed->tables.director.director->awaits = LB_AWAITS_BRIEFLY;
+	service.sources_be = &source_be;
+	service.source_count = 1;
+	service.options.flags |= 2 << LB_POOL_LAST_SHARE_SHIFT | LB_POOL_BY_ARP;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+}
+
+static void send_unanswered(struct abandoned *a)
+{
+	dialogue_try(&a->dialogue, SERVER, a->leaving == BEFORE_DATA ? TCP_ACK : TCP_FIN | TCP_ACK, 10);
+}
+
+/* The timeout doubles from 200 ms to 120 s. Connections begin at a fixed rate, so a time is a distance in the array. */
+static void retransmit(struct abandoned *all, uint32_t now)
+{
+	uint32_t ms = 0, timeout_ms = 200;
+
+	for (uint32_t n = 0; n < retransmissions[BEFORE_DATA]; n++) {
+		struct abandoned *a;
+
+		ms += timeout_ms;
+		timeout_ms = timeout_ms < 60000 ? 2 * timeout_ms : 120000;
+		if (ms * RATE / 1000 > now)
+			return;
+		a = &all[now - ms * RATE / 1000];
+		if (!a->is_reset && n < retransmissions[a->leaving])
+			send_unanswered(a);
+	}
+}
+
+/*
+ * A server that still has the port's last connection answers with a bare ACK. The new client resets that connection and repeats its
+ * SYN. It must get none of the old data.
+ */
+static void open_after(struct dialogue *c, struct abandoned *last)
+{
+	struct dialogue stale = *c;
+	const uint16_t port = c->seen.tuple.sport;
+
+	last->is_reset = true;
+	if (last->leaving != BEFORE_DATA)
+		return;
+	memcpy(stale.next, last->dialogue.next, sizeof(stale.next));
+	assert_false(dialogue_try(&stale, SERVER, TCP_ACK, 10));
+	dialogue_send(&stale, SERVER, TCP_ACK, 0);
+	dialogue_send(&stale, CLIENT, TCP_RST, 0);
+	assert_true(dialogue_try(c, CLIENT, TCP_SYN, 0));
+	assert_int_equal(c->seen.tuple.sport, port);
+}
+
+/* leaving: LEAVINGS draws one for each connection. Idle clients, some half-closed, answer a rare message and must all survive. */
+static void play(enum leaving leaving, uint32_t seconds)
+{
+	struct abandoned *all = calloc((size_t)RATE * seconds, sizeof(*all));
+	static struct abandoned *by_port[1 << 16];
+	static struct dialogue idle[IDLE_CLIENTS];
+
+	assert_non_null(all);
+	memset(by_port, 0, sizeof(by_port));
+	serve_as_holder();
+	for (uint32_t i = 0; i < IDLE_CLIENTS; i++) {
+		idle[i] = dialogue_open(i, &seed);
+		if (i % 4 == 0)
+			dialogue_send(&idle[i], CLIENT, TCP_FIN | TCP_ACK, 0);
+	}
+	for (uint32_t i = 0; i < RATE * seconds; i++) {
+		struct dialogue *c = &all[i].dialogue;
+		struct abandoned **last;
+
+		*c = dialogue_new(IDLE_CLIENTS + i, &seed);
+		assert_true(dialogue_try(c, CLIENT, TCP_SYN, 0));
+		last = &by_port[c->seen.tuple.sport];
+		if (*last) {
+			assert_true(all + i - *last >= RATE * ((*last)->leaving == AFTER_FIN ? 60 : 103));
+			open_after(c, *last);
+		}
+		*last = &all[i];
+		c->next[CLIENT]++;
+		dialogue_send(c, SERVER, TCP_SYN | TCP_ACK, 0);
+		dialogue_send(c, CLIENT, TCP_ACK, 10);
+		all[i].leaving = leaving == LEAVINGS ? (enum leaving)bed_below(&seed, LEAVINGS) : leaving;
+		if (all[i].leaving == AFTER_FIN) {
+			dialogue_send(c, SERVER, TCP_FIN | TCP_ACK, 10);
+			dialogue_send(c, CLIENT, TCP_ACK, 0);
+		} else {
+			send_unanswered(&all[i]);
+		}
+		retransmit(all, i);
+		if (i % 120 == 0) {
+			dialogue_send(&idle[i / 120 % IDLE_CLIENTS], SERVER, TCP_ACK, 10);
+			dialogue_send(&idle[i / 120 % IDLE_CLIENTS], CLIENT, TCP_ACK, 0);
+		}
+		dialogue_pace(RATE);
+	}
+	for (uint32_t i = 0; i < IDLE_CLIENTS; i++)
+		dialogue_send(&idle[i], CLIENT, TCP_ACK, 0);
+	printf("%u abandoned connections in %u s, and none failed\n", RATE * seconds, seconds);
+	free(all);
+}
+
+static void no_new_connection_fails(void **state)
+{
+	(void)state;
+	for (enum leaving leaving = 0; leaving <= LEAVINGS; leaving++)
+		play(leaving, bed_number("FL_SECONDS", 260));
+}
+
+static uint32_t active(void)
+{
+	const struct lb_director_tables *t = &bed->tables.director;
+
+	return (uint32_t)*lb_director_load(t, t->director->next_server);
+}
+
+/* Opens a connection whose client then ignores three segments within 20 s. */
+static struct dialogue open_and_ignore(uint32_t n, uint8_t flags, uint16_t payload)
+{
+	struct dialogue c = dialogue_open(n, &seed);
+
+	for (int i = 0; i < 3; i++) {
+		pass(i ? 10 : 3);
+		assert_true(dialogue_try(&c, SERVER, flags, payload));
+	}
+	return c;
+}
+
+static void ignored_data_ends_a_connection_after_five_minutes(void **state)
+{
+	struct dialogue c;
+
+	(void)state;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+	c = open_and_ignore(1, TCP_ACK, 10);
+	pass(275);
+	assert_int_equal(active(), 1);
+	pass(10);
+	assert_int_equal(active(), 0);
+	dialogue_send(&c, CLIENT, TCP_ACK, 0); /* it is back in time */
+	open_and_ignore(2, TCP_ACK, 0);        /* window updates need no answer */
+	pass(900);
+	assert_int_equal(active(), 2);
+	open_and_ignore(3, TCP_FIN | TCP_ACK, 0);
+	pass(190);
+	assert_int_equal(bed_audit(bed), 4);
+	/* Its ACKs may pass a peer. */
+	bed->tables.director.director->awaits = LB_AWAITS_BRIEFLY;
+	open_and_ignore(4, TCP_ACK, 10);
+	pass(900);
+	assert_int_equal(active(), 3);
+}
+
+/* Another service has the same server and source, and its clients want their replies. */
+static void datagrams_without_replies_hold_no_port(void **state)
+{
+	enum { DATAGRAMS_A_SECOND = 20000, SESSIONS = 10000 };
+	static struct outcome sessions[SESSIONS];
+	struct director_service other;
+	struct outcome o;
+
+	(void)state;
+	serve_as_holder();
+	other = service;
+	other.name = BED_PORT + 1;
+	assert_true(bed_set(bed, &other) > 0);
+	service.options.flags |= LB_POOL_NO_REPLY;
+	apply();
+	for (uint32_t i = 0; i < 40 * SESSIONS; i++) {
+		struct tuple session = client(i / 40);
+
+		session.dport++;
+		if (i % 40 == 0)
+			sessions[i / 40] = bed_request(bed, session, 0);
+		o = bed_request(bed, client(i), 0);
+		assert_int_equal(o.action, LB_DIRECT_TO_SERVER);
+		if (i % 40)
+			continue;
+		assert_true(tuple_equals(bed_request(bed, client(i), 0).tuple, o.tuple));
+		assert_int_equal(bed_reply(bed, &o, 0).reason, LB_REASON_DROP_NO_REPLY);
+		assert_true(tuple_equals(bed_reply(bed, &sessions[i / 40], 0).tuple, tuple_reverse(session)));
+		dialogue_pace(DATAGRAMS_A_SECOND / 40);
+	}
+	/* A flow follows the key. */
+	bed_request(bed, client(0), 0);
+	service.options = other.options;
+	apply();
+	pass(1);
+	o = bed_request(bed, client(0), 0);
+	assert_int_equal(bed_reply(bed, &o, 0).action, LB_DIRECT_TO_CLIENT);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    CASE(no_new_connection_fails),
+	    CASE(ignored_data_ends_a_connection_after_five_minutes),
+	    CASE(datagrams_without_replies_hold_no_port),
+	};
+
+	seed = bed_seed();
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
