@@ -114,8 +114,9 @@ static double ports_used(const struct lb_director_tables *t, const struct server
 			 struct sampled sampled)
 {
 	const double ended = sampled.inactive ? (double)row->inactive * sampled.ended / sampled.inactive : 0;
-	const double held = (double)row->active + row->inactive - ended;
 	const struct lb_pool *pool = &t->pools[row->entry.pool];
+	const bool only_tcp_holds = (pool->options & LB_POOL_NO_REPLY) == LB_POOL_NO_REPLY;
+	const double held = only_tcp_holds ? row->active : (double)row->active + row->inactive - ended;
 	const struct lb_pool6 *pool6 = t->ipv6.pools && ip_address_is6(row->real) ? &t->ipv6.pools[row->entry.pool] : NULL;
 	const uint64_t sources = pool6 ? pool6->source_count : pool->source_count;
 	uint64_t ports = sources ? 0 : t->director->shared_count;

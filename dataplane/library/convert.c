@@ -6,6 +6,7 @@
 
 #include "dataplane/library/failover.h"
 #include "dataplane/library/kept_ports.h"
+#include "lbtables/rules/server_options.h"
 
 #define DUMMY_ADDRESS 0xc0000008U /* 192.0.0.8, RFC 7600 */
 
@@ -266,6 +267,8 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	to->sources6 = sources6;
 	to->server_options = from->server_options;
 	to->server_options.flags |= failover_port_share(mesh, from);
+	if (from->server_options.flags & SERVER_OPTION_NO_REPLY)
+		to->server_options.flags |= LB_POOL_NO_REPLY;
 	to->idle_directors = failover_idle_peers(mesh, from);
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
 		servers[i] = server_of(host, from, &from->backends[i]);

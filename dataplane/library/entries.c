@@ -445,6 +445,7 @@ static int read_lists(const struct fairlead_service *s, const struct mesh *mesh,
 _Static_assert((int)FAIRLEAD_PROXY_PROTOCOL == LB_POOL_PROXY && (int)FAIRLEAD_NO_PORT_REUSE == LB_POOL_RESTS_PORTS &&
 		   (int)FAIRLEAD_UDP_ONE_REPLY == LB_POOL_ONE_REPLY && (int)FAIRLEAD_UDP_MANY_REPLIES == LB_POOL_MANY_REPLIES,
 	       "");
+_Static_assert((int)FAIRLEAD_UDP_NO_REPLY == SERVER_OPTION_NO_REPLY, "");
 
 static int read_values(const struct fairlead_service *s, struct static_service *to)
 {

@@ -249,7 +249,8 @@ enum fairlead_service_flags {
 	FAIRLEAD_UDP_MANY_REPLIES = 1 << 3,
 	FAIRLEAD_RESET_ON_DOWN = 1 << 4,    /* a server that is failed or down loses its connections, by resets to both sides */
 	FAIRLEAD_UDP_PER_DATAGRAM = 1 << 5, /* the scheduler places each datagram by itself */
-	FAIRLEAD_NO_HAIRPIN = 1 << 6        /* nat keeps the address of a client in the server's subnet too */
+	FAIRLEAD_NO_HAIRPIN = 1 << 6,       /* nat keeps the address of a client in the server's subnet too */
+	FAIRLEAD_UDP_NO_REPLY = 1 << 16     /* UDP flows hold no source port, and the node drops their replies */
 };
 
 struct fairlead_service {

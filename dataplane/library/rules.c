@@ -205,12 +205,32 @@ static int check_effect(const struct static_service *s, const struct server_opti
 	return 0;
 }
 
+/* Without any server the service's own way of forwarding decides, because they may come later. */
+static bool sees_replies(const struct static_service *s)
+{
+	for (const struct static_backend *b = s->backends; b < s->backends + s->backend_count; b++)
+		if (b->forward < LB_FORWARD_DR || ip_address_is_loopback(b->address))
+			return true;
+	return !s->backend_count && s->forward < LB_FORWARD_DR;
+}
+
+static int check_no_reply(const struct static_service *s, struct error *error)
+{
+	if (s->server_options.flags & (LB_POOL_ONE_REPLY | LB_POOL_MANY_REPLIES))
+		return REFUSE(".udp_no_reply: drops the replies that \"udp_one_reply\" expects; remove one");
+	if (!sees_replies(s))
+		return REFUSE(".udp_no_reply: with dr, ipip and gue, flows hold no port and replies bypass the node; remove it");
+	return 0;
+}
+
 static int check_server_options(const struct static_service *s, struct error *error)
 {
 	const uint32_t flags = s->server_options.flags;
 	const bool needs_flows =
 	    s->balancing.affinity_s || s->balancing.scheduler == BALANCING_SH || s->balancing.scheduler > BALANCING_WRR;
 
+	if ((flags & SERVER_OPTION_NO_REPLY) && check_no_reply(s, error))
+		return -EINVAL;
 	SERVER_OPTIONS_FOR_EACH (option)
 		if (server_option_is_set(option, &s->server_options) && check_effect(s, option, error))
 			return -EINVAL;

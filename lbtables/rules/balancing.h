@@ -21,13 +21,14 @@
 
 enum {
 	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
-	BALANCING_LEVEL = 5,
+	BALANCING_LEVEL = 6,
 	BALANCING_IPV6_LEVEL = 2, /* families, and IPv6 in the other options' values */
 	BALANCING_EJECT_LEVEL = 3,
 	BALANCING_ROUTE_ALWAYS_LEVEL = 4,
 	BALANCING_SERVERS_LEVEL = 4,
 	BALANCING_SLOW_START_LEVEL = 4,
 	BALANCING_SYNC_KEY_LEVEL = 5,
+	BALANCING_NO_REPLY_LEVEL = 6,
 	BALANCING_OPTIONS_MAX = 16,
 	BALANCING_ADDRESSES_MAX = 8,
 	BALANCING_NAME_SIZE = 64,

@@ -20,6 +20,8 @@ const struct server_option server_options[] = {
     {NAMED("proxy_protocol", "proxy-protocol"), SWITCH(0, LB_POOL_PROXY), .protocol = IPPROTO_TCP},
     {NAMED("udp_one_reply", "udp-one-reply"), SWITCH(LB_POOL_MANY_REPLIES, LB_POOL_ONE_REPLY), .protocol = IPPROTO_UDP,
      ONLY_WITH(LB_FORWARD_FULLNAT)},
+    {NAMED("udp_no_reply", "udp-no-reply"), SWITCH(0, SERVER_OPTION_NO_REPLY), .protocol = IPPROTO_UDP,
+     .level = BALANCING_NO_REPLY_LEVEL},
     {NAMED("udp_per_datagram", "udp-per-datagram"), SWITCH(0, LB_POOL_PER_DATAGRAM), .protocol = IPPROTO_UDP},
     {NAMED("on_down", "on-down"), .kind = SERVER_OPTION_CHOICE, .words = {"keep", "reset"}, .flags = {0, LB_POOL_RESETS}},
     {NAMED("hairpin", "hairpin"), SWITCH(LB_POOL_NO_HAIRPIN, 0), ONLY_WITH(LB_FORWARD_NAT)},

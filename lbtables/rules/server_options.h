@@ -12,6 +12,9 @@
 
 enum { SERVER_OPTIONS_MAX = 24, SERVER_OPTION_WORDS_MAX = 4 };
 
+/* A pool has LB_POOL_NO_REPLY for it. Those are both bits of udp_one_reply, from which the rules must tell it apart. */
+enum { SERVER_OPTION_NO_REPLY = 1 << 16 };
+
 enum server_option_kind {
 	/* The table says all about these. */
 	SERVER_OPTION_SWITCH, /* false or true */

@@ -55,6 +55,7 @@ KEYS = {
     "gue_port": Key(probes.tunnel_has_the_port, probes.GUE_PORT, probes.GUE_PORT),
     "port_reuse": Key(probes.closed_ports_rest, False, False, backends="b"),
     "udp_one_reply": Key(probes.answered_port_is_reused, True, True, backends="b"),
+    "udp_no_reply": Key(probes.reply_is_dropped, True, True),
     "udp_per_datagram": Key(probes.one_flow_reaches_both, True, True),
     "on_down": Key(probes.sick_servers_connection_is_reset, "reset", "reset", spans=True),
     "hairpin": Key(probes.neighbour_is_seen, False, False),

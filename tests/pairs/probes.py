@@ -27,7 +27,25 @@ async def answers_in_ipv6(service):
 
 
 async def answers_by_udp(service):
+    if service.drops_replies:
+        return await reply_is_dropped(service)
     return await answers(service, udp=True)
+
+
+async def reply_is_dropped(service):
+    """A backend answers each datagram at once. A later client's answer shows that the node has had the time."""
+    async def attempt():
+        flow = service.dial(udp=True)
+        if not await service.tell(flow):
+            return False
+        await asyncio.sleep(TICK_S)
+        await service.ask()
+        try:
+            flow.socket.recv(1)
+        except BlockingIOError:
+            return True
+        return False
+    return await service.eventually(attempt)
 
 
 async def range_answers(service):
@@ -129,6 +147,9 @@ async def clients_stay(service):
 
 async def one_flow_reaches_both(service):
     async def attempt():
+        if service.drops_replies:
+            flow = service.dial(udp=True)
+            return {await service.tell(flow) for _ in range(STREAK)} == {"a", "b"}
         flow = await service.open(udp=True)
         return {(await flow.ask()).backend for _ in range(STREAK)} == {"a", "b"}
     return await service.eventually(attempt)

@@ -18,7 +18,8 @@ CIRCUMSTANCES = tuple(itertools.chain(*DIMENSIONS))
 DIRECT = "dr|ipip|gue"
 LISTED = "own-source|announced-source|floating-source"
 OF_SERVERS = "server.name|server.port|server.backup|server.forward|server.check|server.max_connections"
-FOR_SERVERS = "forward|check|sources|gue_port|port_reuse|udp_one_reply|udp_per_datagram|on_down|hairpin|proxy_protocol|timeouts"
+FOR_UDP = "udp_one_reply|udp_no_reply|udp_per_datagram"
+FOR_SERVERS = f"forward|check|sources|gue_port|port_reuse|{FOR_UDP}|on_down|hairpin|proxy_protocol|timeouts"
 
 # The keys that a fact brings along.
 NEEDS = {
@@ -26,7 +27,7 @@ NEEDS = {
     LISTED: "sources",
     "announced-source": "announce",
     "announce": "addresses",
-    "udp_one_reply|udp_per_datagram": "port.protocol",
+    FOR_UDP: "port.protocol",
     "?addresses ipv6": "families",  # for its control
     "?on_down servers": "check",
     "?timeouts servers": "server.max_connections",
@@ -42,6 +43,7 @@ REFUSED = (
     f"sources|port_reuse|udp_one_reply nat|{DIRECT}",
     f"hairpin fullnat|{DIRECT}",
     "gue_port fullnat|nat|dr|ipip",
+    f"udp_no_reply udp_one_reply|{DIRECT}",
     "udp_per_datagram affinity|?scheduler=wlc",
     "?scheduler=fo max_connections|slow_start|udp_per_datagram",
     "return|syn_cookies servers",

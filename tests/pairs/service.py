@@ -6,6 +6,7 @@ import contextlib
 import itertools
 import socket
 import time
+import uuid
 
 from . import backends, cover, entry, network, rules
 from .keys import KEYS
@@ -41,6 +42,7 @@ class Service:
         self.forward = row.value(rules.FORWARDS) or "fullnat"
         self.is_direct = self.forward in rules.DIRECT.split("|")
         self.is_announced = self.has("announce") and not (self.is_control and row.key == "announce")
+        self.drops_replies = self.has("udp_no_reply") and not (self.is_control and row.key == "udp_no_reply")
         self.front4 = self._choose_front()
         self.front = self.at(self.front4)
         self.serving = KEYS[row.key].backends
@@ -124,6 +126,18 @@ class Service:
                 return flow
             flow.socket.close()
         raise Failure(f"the backend {label} gets no client")
+
+    async def tell(self, flow):
+        """Sends a datagram, and needs no reply. Returns the label of the backend that has got it, or None."""
+        text = uuid.uuid4().hex.encode()
+        deadline = time.monotonic() + SILENCE_S
+        flow.socket.send(text)
+        while time.monotonic() < deadline:
+            await asyncio.sleep(0.02)
+            for label, backend in self.backends.items():
+                if text in backend.datagrams:
+                    return label
+        return None
 
     async def count_connected(self, flows, after_s=SILENCE_S):
         """A later client's answer shows that the node has had the time."""

@@ -87,6 +87,7 @@ class Backend:
     def __init__(self, label, network):
         self.label, self.network = label, network
         self.is_sick = False
+        self.datagrams = set()  # all that it has got
         self._listeners = []
         self._received = {}  # by connection
         self._loop = asyncio.get_running_loop()
@@ -118,7 +119,8 @@ class Backend:
 
     def _reply(self, datagrams):
         with contextlib.suppress(OSError):
-            _, peer = datagrams.recvfrom(1000)
+            text, peer = datagrams.recvfrom(1000)
+            self.datagrams.add(text)
             datagrams.sendto(self._answer(datagrams, peer), peer)
 
     def _accept(self, listener):

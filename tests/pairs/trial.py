@@ -181,7 +181,7 @@ async def _wait_ready(service):
         return
     has_all = awaits == "all" or (service.is_control and key != "server.name")
     await service.wait_serving(len(service.serving) if has_all else 1)
-    if service.has("port.protocol") and key != "port.protocol":
+    if service.has("port.protocol") and key != "port.protocol" and not service.drops_replies:
         await service.wait_serving(1, udp=True)
 
 

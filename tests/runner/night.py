@@ -132,6 +132,7 @@ LONGER = (
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest
     "e2e/offers_test.OffersTest.test_address_leaves_*",  # test_addresses_of_nat_move_with_the_servers_gateway
+    "e2e/no_reply_test.OlderNodeTest",  # unit test mesh_balancing
     "e2e/offers_test.OffersTest.test_broadcasts_*",  # unit test election
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test

@@ -232,6 +232,9 @@ static void options_of_servers_as_text(void **state)
 	assert_int_equal(service.flags, FAIRLEAD_RESET_ON_DOWN | FAIRLEAD_NO_PORT_REUSE);
 	assert_int_equal(service.gue_port, 7000);
 	assert_string_equal(service.options, "scheduler=rr");
+	WORKS(set_service(lb, "a", 80, "udp_no_reply=true", all, 2));
+	assert_int_equal(fairlead_services_get(lb, &service, 1), 1);
+	assert_int_equal(service.flags, FAIRLEAD_UDP_NO_REPLY);
 	FAILS(set_service(lb, "a", 80, "on_down=close", all, 2), EINVAL, "on_down: \"close\" is not known; use keep or reset");
 	FAILS(set_service(lb, "a", 80, "gue_port=65536", all, 2), EINVAL, "is not a port; use 1 to 65535");
 	FAILS(set_service(lb, "a", 80, "hairpin=true hairpin=false", all, 2), EINVAL, "is given twice");
