@@ -181,14 +181,14 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	if (d->masquerades) {
 		if (lb_source_choose(env, director, server, pool, d, probe))
 			range = (struct lb_port_range){director->shared_first, director->shared_count};
-		range = lb_share_of(env, d->options, d->flow.conn.word & LB_CONN_UDP, probe, range);
+		range = lb_share_of(env, director, d, probe, range);
 	}
 	if (!range.count)
 		return 0;
 	port = lb_probe_draw(director, d, probe, range);
 	d->flow.conn.to_ports = (d->flow.conn.to_ports & 0xffff0000) | lb_swap16((uint16_t)port);
 	if (!lb_probe_uses_leases(d))
-		return 1;
+		return !lb_share_is_claimed(env, d);
 	seq = d->segment.numbers.seq;
 	if (d->options & LB_POOL_PROXY)
 		seq -= lb_proxy_length(d->flow.conn.word);

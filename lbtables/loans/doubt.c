@@ -1,0 +1,93 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Decides whether there may be flows of which the node has heard neither by a copy nor by a present statement. */
+#include "lbtables/loans/internal.h"
+
+/* The statement of the one node that holds all sources. NULL: there is none, or another node holds some too. */
+static const struct loan_head *find_holder(struct loans *l)
+{
+	const struct loan_head *holder = &l->own.head;
+
+	FOR_EACH_PEER (l, p) {
+		if (!(p->said.held & l->sources))
+			continue;
+		if (holder->held)
+			return NULL;
+		holder = &p->said;
+	}
+	return (holder->held & l->sources) == l->sources ? holder : NULL;
+}
+
+/* Compares the peers with the pinned ones. True: one has taken its flows along. quiet_ms: when all of them will have expired. */
+static bool follow_members(struct loans *l, uint64_t quiet_ms)
+{
+	struct lb_loan_member *members = table_of(l)->memory.members;
+	bool has_lost = false;
+
+	for (const struct lb_loan_member *m = members; m < members + LB_LOAN_PEERS_MAX; m++) {
+		struct loan_peer *p = loans_peer(l, m->vtep_be);
+
+		if (!m->id)
+			continue;
+		if (!p) {
+			has_lost = true;
+		} else if (p->id && p->id != m->id) {
+			has_lost = true;
+			p->lends_ms = quiet_ms;
+		} else {
+			p->id = m->id;
+			p->lends_ms = m->lends_ms;
+		}
+	}
+	for (uint32_t i = 0; i < LB_LOAN_PEERS_MAX; i++)
+		members[i] =
+		    (struct lb_loan_member){.id = l->peers[i].id, .lends_ms = l->peers[i].lends_ms, .vtep_be = l->peers[i].vtep_be};
+	return has_lost;
+}
+
+static bool has_heard_all(struct loans *l)
+{
+	FOR_EACH_PEER (l, p)
+		if (!has_answered(l, p) || p->is_incomplete)
+			return false;
+	return !table_of(l)->memory.has_lost;
+}
+
+static bool is_resolved(struct loans *l, const struct loan_head *holder, uint64_t quiet_ms)
+{
+	if (!l->sources && !table_of(l)->claimed_targets)
+		return true;
+	if (!holder)
+		return false;
+	/* Only then do the holder's marks cover the flows that it has inherited. */
+	if (holder != &l->own.head && (holder->is_in_doubt || holder->answer != l->own.head.question))
+		return false;
+	return now_of(l) >= quiet_ms || has_heard_all(l);
+}
+
+void loans_follow_doubt(struct loans *l, const struct loan_facts *facts)
+{
+	const bool has_paused = !l->own.head.question || now_of(l) > l->worked_ms + LOANS_PAUSE_MS;
+	const bool is_disturbed = l->is_disturbed || has_paused || facts->held != l->own.head.held;
+	struct lb_loan_memory *memory = &table_of(l)->memory;
+	const struct loan_head *holder;
+	uint64_t quiet_ms;
+
+	l->is_disturbed = false;
+	l->worked_ms = now_of(l);
+	l->sources = facts->sources;
+	l->own.head.held = facts->held;
+	holder = find_holder(l);
+	if (is_disturbed)
+		ask(l);
+	if (is_disturbed || !holder) {
+		l->own.head.is_in_doubt = true;
+		l->doubted_ms = now_of(l);
+	}
+	quiet_ms = l->doubted_ms + 1000ULL * facts->timeout_s + LOANS_MARGIN_MS;
+	if (follow_members(l, quiet_ms))
+		memory->has_lost = true;
+	if (is_resolved(l, holder, quiet_ms))
+		l->own.head.is_in_doubt = false;
+	if (!l->own.head.is_in_doubt)
+		memory->has_lost = false;
+}

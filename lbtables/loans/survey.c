@@ -1,0 +1,82 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Marks the ports that peers must not give out. It goes by the replies' entries, which hold a port even without a client's. */
+#include "lbtables/copies/internal.h"
+#include "lbtables/loans/internal.h"
+/* after struct lb_env */
+#include "lbtables/director/lb_port_share.h"
+
+/* Do the peers have the flow with the time of its last packet? */
+static bool is_copied(const struct loans *l, struct lb_env *env, const struct entry *flow)
+{
+	const struct copy_note *note;
+	struct entry found;
+
+	if (!entry_find(env, *flow, &found) || found.conn.to_addrs != flow->conn.to_addrs ||
+	    found.conn.to_ports != flow->conn.to_ports)
+		return false;
+	note = notes_find(l->copies, &found);
+	return note && note->tick == note_for(&found.conn).tick && note->state == note_for(&found.conn).state;
+}
+
+static struct lb_port_range own_share(struct lb_env *env, const struct entry *flow)
+{
+	const struct lb_director_tables *t = env->tables;
+	const uint32_t id = lb_conn_server(flow->conn.word), options = lb_conn_options(env, flow->conn.word);
+	struct lb_port_range range = {LB_SOURCE_PORT_FIRST, LB_SHARE_PORTS};
+	bool is_routes_source = (uint32_t)flow->conn.to_addrs == LB_ONCE(t->servers[id].source_be);
+
+	if (flow->conn.word & LB_CONN_SERVER6)
+		is_routes_source = lb_addr6_equal(flow->whole.source, lb_addr6_read(&t->ipv6.servers[id].source));
+	if (is_routes_source)
+		range = (struct lb_port_range){LB_ONCE(t->director->shared_first), LB_ONCE(t->director->shared_count)};
+	return lb_share_range(options, lb_share_own(options), range);
+}
+
+static bool needs_mark(const struct loans *l, struct lb_env *env, const struct entry *flow, uint64_t source_bit, uint32_t port)
+{
+	const int32_t idle = lb_conn_idle(flow->conn.word, (uint32_t)(l->copies->now_ns >> LB_TICK_SHIFT));
+
+	if (!(l->sources & source_bit) || port < LB_SOURCE_PORT_FIRST || !lb_conn_has_lease(&flow->conn))
+		return false;
+	if (l->own.head.held & source_bit) /* at any moment a packet may make the flow outlive its copies */
+		return !lb_range_has(own_share(env, flow), port);
+	return idle < lb_conn_timeout(env, 0, flow->conn.word) && !is_copied(l, env, flow);
+}
+
+/* Returns the bit of the flow's target if it has set a mark. */
+static uint64_t visit(struct loans *l, struct lb_env *env, const struct entry *reply, uint64_t targets)
+{
+	const struct entry flow = entry_opposite(reply);
+	const uint32_t target = lb_loan_target(&env->tables->servers[lb_conn_server(flow.conn.word)], &flow.conn);
+	const struct in6_addr source = l->ipv6 ? address6_unpack(flow.whole.source) : director_mapped((uint32_t)flow.conn.to_addrs);
+	const uint32_t port = lb_swap16((uint16_t)flow.conn.to_ports);
+	uint32_t mark;
+
+	if (!(targets >> target & 1) || !needs_mark(l, env, &flow, loans_source_bit(&source), port))
+		return 0;
+	mark = lb_loan_mark(target, source.s6_addr32[3], port);
+	l->own.marks[mark / 64] |= 1ULL << mark % 64;
+	return 1ULL << target;
+}
+
+uint64_t loans_survey(struct loans *l, uint64_t targets)
+{
+	const uint64_t kind = LB_CONN_LIVE | LB_CONN_UDP | LB_CONN_REPLY | (l->ipv6 ? LB_CONN_SERVER6 : 0U);
+	struct lb_env env = {.tables = &l->copies->tables->director};
+	uint64_t found = 0;
+
+	if (l->own.head.has_marks)
+		memset(l->own.marks, 0, sizeof(l->own.marks));
+	for (uint32_t group = 0; targets && group < env.tables->groups; group++) {
+		for (uint64_t used = lb_read_once(&env.tables->tags[group]) & LB_BYTES(0x80); used; used &= used - 1) {
+			struct entry reply;
+
+			if (!entry_read(env.tables, group * LB_CONN_WAYS + lb_tags_way(used), &reply))
+				continue;
+			if ((reply.conn.word & (LB_CONN_KIND | LB_CONN_SERVER6)) == kind)
+				found |= visit(l, &env, &reply, targets);
+		}
+	}
+	l->own.head.has_marks = found != 0;
+	return found;
+}

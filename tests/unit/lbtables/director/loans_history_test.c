@@ -1,0 +1,232 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/*
+ * Random histories of UDP sessions on a crowded source, while nodes die, daemons hang, links split or stall, and the source moves
+ * to any node, as keepalived may move it. FL_SEED, FL_STEPS.
+ *
+ * The model is the server, which may answer a port for the whole timeout after its last datagram. It does so at the worst moment:
+ * as soon as another client has got that port.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/unit/lbtables/director/lenders.h"
+
+enum { PORTS = 1536, TIMEOUT_S = 40, TALKERS = 64 };
+enum { PROMISE_MS = 1000 * (TIMEOUT_S - 3) }; /* each copy rounds the time to its node's tick */
+
+static struct session {
+	struct ends client, seen;
+	uint32_t opener;
+	uint64_t opened_ms, used_ms; /* 0: there is none */
+} sessions[PORTS];
+
+static struct lenders *all;
+static struct session *talkers[TALKERS]; /* they outlive many timeouts */
+static uint64_t left_ms[PEERS_MAX];      /* when the source last left each node */
+static uint64_t caught_up_ms[PEERS_MAX]; /* when its first doubt since its boot ended; UINT64_MAX: not yet */
+static bool lacks_guard;
+static struct counts {
+	uint32_t opened, borrowed, refused, excused, wrong;
+} seen;
+
+static uint32_t below(uint32_t bound)
+{
+	return bed_below(&all->peers.seed, bound);
+}
+
+static bool is_live(const struct session *s)
+{
+	return s->used_ms && all->peers.now_ms < s->used_ms + PROMISE_MS;
+}
+
+/* The two limits in docs/failover.md. */
+static bool is_excused(const struct session *s)
+{
+	const uint32_t owner = lenders_owner(all, s->seen.sport);
+	uint32_t newcomers = 0;
+
+	if (all->holder == owner && left_ms[owner] >= s->opened_ms) /* the source has returned */
+		return true;
+	if (caught_up_ms[owner] < s->opened_ms)
+		return false;
+	for (uint32_t node = 0; node < all->setup.nodes; node++)
+		newcomers += caught_up_ms[node] >= s->opened_ms;
+	return caught_up_ms[owner] == UINT64_MAX || newcomers > 1;
+}
+
+static void answer_late(const struct session *s)
+{
+	const struct passage p = lenders_send(all, ends_reverse(s->seen), 0);
+
+	if (p.action != LB_DIRECT_TO_CLIENT || ends_equal(p.ends, ends_reverse(s->client)))
+		return;
+	if (is_excused(s)) {
+		seen.excused++;
+		return;
+	}
+	seen.wrong++;
+	if (!lacks_guard)
+		fprintf(stderr, "at %lu ms node %u gave out port %u, which node %u opened at %lu ms and was last used at %lu ms\n",
+			all->peers.now_ms, all->holder, s->seen.sport, s->opener, s->opened_ms, s->used_ms);
+	BED_CHECK(lacks_guard);
+}
+
+static void open_session(void)
+{
+	const struct ends client = lenders_new_client(all);
+	const struct passage p = lenders_send(all, client, 0);
+	struct session *s;
+
+	if (p.action != LB_DIRECT_TO_SERVER) {
+		seen.refused++;
+		return;
+	}
+	s = &sessions[p.ends.sport - LB_SOURCE_PORT_FIRST];
+	if (is_live(s))
+		answer_late(s);
+	*s = (struct session){client, p.ends, all->holder, all->peers.now_ms, all->peers.now_ms};
+	BED_CHECK(ends_equal(lenders_send(all, ends_reverse(p.ends), 0).ends, ends_reverse(client)));
+	seen.opened++;
+	seen.borrowed += lenders_owner(all, p.ends.sport) != all->holder;
+	if (!below(50))
+		talkers[below(TALKERS)] = s;
+}
+
+/* A holder that lacks the flow does not deliver this, and the session's time runs on. */
+static void push(struct session *s)
+{
+	struct passage p;
+
+	if (!s || !is_live(s))
+		return;
+	p = lenders_send(all, ends_reverse(s->seen), 0);
+	if (p.action == LB_DIRECT_TO_CLIENT && ends_equal(p.ends, ends_reverse(s->client)))
+		s->used_ms = all->peers.now_ms;
+}
+
+static void power_off(uint32_t node)
+{
+	caught_up_ms[node] = UINT64_MAX;
+	lenders_power_off(all, node);
+}
+
+static void move_to(uint32_t node)
+{
+	if (all->peers.at[node].bed)
+		all->holder = node;
+}
+
+static void repair(void)
+{
+	for (uint32_t node = 0; node < all->setup.nodes; node++)
+		if (below(5))
+			lenders_start(all, node);
+	lenders_connect(all);
+}
+
+static void disturb(uint32_t node, uint32_t other)
+{
+	const uint32_t choice = below(20), holder = all->holder;
+
+	if (choice < 6)
+		repair();
+	else if (choice < 11)
+		move_to(other);
+	else if (choice < 13)
+		lenders_cut(all, node, other);
+	else if (choice < 14)
+		lenders_cut(all, other, node);
+	else if (choice < 16)
+		all->peers.at[node].to[other].stalls_until_ms = all->peers.now_ms + below(20000);
+	else if (choice < 17)
+		lenders_hang(all, node);
+	else if (choice < 18)
+		lenders_kill(all, node);
+	else
+		power_off(node);
+	if (holder != all->holder && holder != LENDERS_NOBODY)
+		left_ms[holder] = all->peers.now_ms;
+}
+
+static void follow_boots(void)
+{
+	for (uint32_t node = 0; node < all->setup.nodes; node++)
+		if (caught_up_ms[node] == UINT64_MAX && all->at[node].runs && !all->at[node].loans.own.head.is_in_doubt)
+			caught_up_ms[node] = all->peers.now_ms;
+}
+
+static void send_traffic(uint32_t load)
+{
+	if (lacks_guard)
+		lenders_table(all, all->holder)->claimed_targets = 0;
+	for (uint32_t i = below(load); i; i--)
+		open_session();
+	push(talkers[below(TALKERS)]);
+	push(&sessions[below(PORTS)]);
+}
+
+/* With FL_TRACE, a line for each change of the nodes' states. */
+static void trace(void)
+{
+	static char last[256];
+	char line[sizeof(last)];
+	int length = sprintf(line, "holder %u", all->holder);
+
+	for (uint32_t node = 0; node < all->setup.nodes; node++) {
+		const struct loans *l = &all->at[node].loans;
+		const char *state = l->own.head.is_in_doubt ? "doubts" : "knows";
+
+		if (!all->at[node].runs)
+			state = all->peers.at[node].bed ? "hangs" : "is off";
+		length += sprintf(line + length, " | %u %-6s hears ", node, state);
+		for (const struct loan_peer *p = l->peers; p < l->peers + all->setup.nodes - 1; p++)
+			length += sprintf(line + length, "%c", p->said.question ? '0' + (int)ntohl(p->vtep_be) - 1 : '-');
+	}
+	if (strcmp(line, last) != 0)
+		fprintf(stderr, "%7lu %s\n", all->peers.now_ms, line);
+	memcpy(last, line, sizeof(last));
+}
+
+/* Faults come in bursts, with time for doubts to end and copies to expire between them. */
+static struct counts run(uint32_t nodes, bool ipv6, uint64_t seed, uint32_t steps)
+{
+	uint32_t load = 16, next_fault = 200;
+
+	all = lenders_open((struct lenders_setup){nodes, PORTS, TIMEOUT_S, ipv6}, seed);
+	memset(sessions, 0, sizeof(sessions));
+	memset(left_ms, 0, sizeof(left_ms));
+	memset(caught_up_ms, 0, sizeof(caught_up_ms));
+	seen = (struct counts){0};
+	for (uint32_t step = 0; step < steps && !seen.wrong; step++) {
+		lenders_pass(all, LENDERS_STEP_MS);
+		if (getenv("FL_TRACE"))
+			trace();
+		follow_boots();
+		if (all->holder == LENDERS_NOBODY)
+			move_to(below(nodes));
+		else
+			send_traffic(load);
+		if (step < next_fault)
+			continue;
+		disturb(below(2) ? all->holder % nodes : below(nodes), below(nodes));
+		next_fault = step + below(below(3) ? 30 : 500);
+		load = 4 + below(16);
+	}
+	lenders_close(all);
+	printf("%u nodes%s: %u sessions, %u on borrowed ports, %u refused; "
+	       "replies to another client: %u within the limits, %u beyond\n",
+	       nodes, lacks_guard ? " without the guard" : "", seen.opened, seen.borrowed, seen.refused, seen.excused, seen.wrong);
+	return seen;
+}
+
+int main(void)
+{
+	const uint32_t steps = bed_number("FL_STEPS", 15000);
+	const uint64_t seed = bed_seed();
+
+	for (uint32_t nodes = 2; nodes <= PEERS_MAX; nodes++)
+		BED_CHECK(run(nodes, (seed + nodes) % 2, seed + nodes, steps).borrowed);
+	lacks_guard = true;
+	BED_CHECK(run(3, false, seed, 100000).wrong);
+	return 0;
+}

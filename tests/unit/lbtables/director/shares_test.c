@@ -1,0 +1,228 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* How many of a shared source's ports a node can use. loans_history_test.c shows that it is safe. FL_SEED, FL_LONG. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/unit/lbtables/director/lenders.h"
+
+enum { PORTS = 3072, TIMEOUT_S = 100, DOUBT_S = TIMEOUT_S + LOANS_MARGIN_MS / 1000, SETTLE_MS = 15000 };
+enum { HALF = 15, MOST = 20 }; /* sessions a second: 49 and 65 % of the ports */
+
+static uint64_t seed;
+
+struct tally {
+	uint32_t refused, owners; /* a bit for each node whose share was used */
+};
+
+static struct lenders *open_three(void)
+{
+	return lenders_open((struct lenders_setup){3, PORTS, TIMEOUT_S, false}, seed);
+}
+
+/* flags 0: UDP. */
+static struct passage open_flow(struct lenders *all, struct ends client, uint8_t flags)
+{
+	const struct passage p = lenders_send(all, client, flags);
+
+	if (p.action != LB_DIRECT_TO_SERVER)
+		return p;
+	BED_CHECK(ends_equal(lenders_send(all, ends_reverse(p.ends), flags ? TCP_SYN | TCP_ACK : 0).ends, ends_reverse(client)));
+	if (flags)
+		lenders_send(all, client, TCP_ACK);
+	return p;
+}
+
+static void open_flows(struct lenders *all, uint32_t count, uint8_t flags, struct tally *tally)
+{
+	for (uint32_t i = 0; i < count; i++) {
+		const struct passage p = open_flow(all, lenders_new_client(all), flags);
+
+		if (p.action == LB_DIRECT_TO_SERVER)
+			tally->owners |= 1U << lenders_owner(all, p.ends.sport);
+		else
+			tally->refused++;
+	}
+}
+
+static struct tally run_sessions(struct lenders *all, uint32_t rate, uint32_t seconds)
+{
+	struct tally tally = {0};
+
+	for (uint32_t ms = 0; ms < 1000 * seconds; ms += LENDERS_STEP_MS) {
+		open_flows(all, rate * LENDERS_STEP_MS / 1000, 0, &tally);
+		lenders_pass(all, LENDERS_STEP_MS);
+	}
+	return tally;
+}
+
+static bool serves(struct tally tally, uint32_t owners)
+{
+	if (tally.refused || tally.owners != owners)
+		fprintf(stderr, "%u refused, shares %#x\n", tally.refused, tally.owners);
+	return !tally.refused && tally.owners == owners;
+}
+
+static void test_tcp_fills_its_own_share_first(void)
+{
+	struct lenders *all = open_three();
+	struct tally tally = {0};
+
+	open_flows(all, PORTS / 5, TCP_SYN, &tally);
+	BED_CHECK(serves(tally, 1));
+	open_flows(all, PORTS * 2 / 3, TCP_SYN, &tally);
+	BED_CHECK(serves(tally, 7));
+	lenders_close(all);
+}
+
+static void test_tcp_keeps_to_its_share_just_after_a_takeover(void)
+{
+	struct lenders *all = open_three();
+	struct bed *bed = all->peers.at[0].bed;
+	struct tally tally = {0};
+
+	bed->tables.director.director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT) ?: UINT16_MAX;
+	open_flows(all, PORTS / 2, TCP_SYN, &tally);
+	BED_CHECK(tally.owners == 1);
+	lenders_pass(all, 4000);
+	open_flows(all, PORTS / 4, TCP_SYN, &tally);
+	BED_CHECK(tally.owners == 7);
+	lenders_close(all);
+}
+
+/* Any port may have a connection whose copy never came. The server goes on with that one, whatever the new client sends. */
+static void test_tcp_passes_no_data_of_the_ports_last_connection(void)
+{
+	static const uint8_t clients_flags[] = {TCP_SYN, TCP_ACK, TCP_RST, TCP_SYN};
+	struct lenders *all = open_three();
+	const struct ends client = lenders_new_client(all);
+	const struct ends from_server = ends_reverse(lenders_send(all, client, TCP_SYN).ends);
+
+	for (size_t i = 0; i < sizeof(clients_flags); i++) {
+		struct outcome outcome;
+		struct packet data;
+
+		lenders_send(all, client, clients_flags[i]);
+		lenders_send(all, from_server, TCP_ACK);
+		families_build(&data, from_server, TCP_ACK, 100);
+		outcome = families_send(all->peers.at[0].bed, &data, false);
+		BED_CHECK(!bed_is_forwarded(&outcome));
+	}
+	lenders_close(all);
+}
+
+static void test_nodes_are_silent_without_a_shortage(void)
+{
+	struct lenders *all = open_three();
+
+	for (int round = 0; round < 2; round++) {
+		const uint64_t before = all->statements;
+
+		BED_CHECK(serves(run_sessions(all, 5, TIMEOUT_S / 2), 1));
+		BED_CHECK(all->statements == before);
+		BED_CHECK(serves(run_sessions(all, MOST, TIMEOUT_S), 7));
+		lenders_pass(all, 2000 * TIMEOUT_S);
+		BED_CHECK(!lenders_table(all, 1)->claimed_targets);
+	}
+	lenders_close(all);
+}
+
+static void test_successor_borrows_at_once_after_a_handover(void)
+{
+	struct lenders *all = open_three();
+
+	run_sessions(all, MOST, TIMEOUT_S);
+	all->holder = 1;
+	BED_CHECK(serves(run_sessions(all, MOST, TIMEOUT_S), 7));
+	lenders_close(all);
+}
+
+static void test_successor_borrows_a_timeout_after_a_death(void)
+{
+	struct lenders *all = open_three();
+
+	run_sessions(all, HALF, TIMEOUT_S);
+	lenders_power_off(all, 0);
+	all->holder = 1;
+	BED_CHECK(serves(run_sessions(all, HALF, 20), 2));
+	BED_CHECK(run_sessions(all, HALF, DOUBT_S - 20).owners == 2);
+	lenders_pass(all, SETTLE_MS);
+	BED_CHECK(serves(run_sessions(all, HALF, 2 * TIMEOUT_S), 6));
+	lenders_close(all);
+}
+
+static void test_silent_standby_costs_only_its_share(void)
+{
+	struct lenders *all = open_three();
+
+	lenders_kill(all, 1);
+	BED_CHECK(serves(run_sessions(all, HALF, TIMEOUT_S), 5));
+	all->at[1].is_old = true;
+	lenders_start(all, 1);
+	lenders_connect(all);
+	BED_CHECK(serves(run_sessions(all, HALF, TIMEOUT_S), 5));
+	all->at[1].is_old = false;
+	BED_CHECK(serves(run_sessions(all, HALF, TIMEOUT_S), 7));
+	lenders_close(all);
+}
+
+static void test_loan_ends_with_the_daemon_and_returns_with_it(void)
+{
+	struct lenders *all = open_three();
+
+	run_sessions(all, MOST, TIMEOUT_S);
+	lenders_kill(all, 0);
+	lenders_pass(all, LOANS_MARGIN_MS);
+	BED_CHECK(run_sessions(all, 10 * MOST, 5).owners == 1);
+	lenders_start(all, 0);
+	lenders_connect(all);
+	BED_CHECK(run_sessions(all, MOST, 30).owners == 7);
+	lenders_close(all);
+}
+
+static void test_service_with_fewer_directors_needs_all_nodes(void)
+{
+	BED_CHECK(lb_loan_shares(3 << LB_LOAN_NODES_SHIFT | 7, 2) == 3);
+	BED_CHECK(lb_loan_shares(3 << LB_LOAN_NODES_SHIFT | 3, 2) == 0);
+	BED_CHECK(lb_loan_shares(3 << LB_LOAN_NODES_SHIFT | 7, 4) == 0);
+}
+
+static void test_short_statement_is_refused(void)
+{
+	const struct loan_head head = {.question = 1, .has_marks = true};
+	struct lenders *all = open_three();
+	struct loans *l = &all->at[0].loans;
+
+	BED_CHECK(loans_receive(l, l->peers, 1, &head, 0) == -EBADMSG);
+	BED_CHECK(loans_receive(l, l->peers, 1, &head, sizeof(head)) == -EBADMSG);
+	lenders_close(all);
+}
+
+/* That takes 93 % of the ports. */
+static void test_200_sessions_a_second(uint32_t nodes)
+{
+	struct lenders *all = lenders_open((struct lenders_setup){nodes, LB_SHARE_PORTS, DIRECTOR_UDP_TIMEOUT_S, false}, seed);
+
+	BED_CHECK(serves(run_sessions(all, 200, 4 * DIRECTOR_UDP_TIMEOUT_S), (1U << nodes) - 1));
+	lenders_close(all);
+}
+
+int main(void)
+{
+	seed = bed_seed();
+	test_tcp_fills_its_own_share_first();
+	test_tcp_keeps_to_its_share_just_after_a_takeover();
+	test_tcp_passes_no_data_of_the_ports_last_connection();
+	test_nodes_are_silent_without_a_shortage();
+	test_successor_borrows_at_once_after_a_handover();
+	test_successor_borrows_a_timeout_after_a_death();
+	test_silent_standby_costs_only_its_share();
+	test_loan_ends_with_the_daemon_and_returns_with_it();
+	test_service_with_fewer_directors_needs_all_nodes();
+	test_short_statement_is_refused();
+	if (getenv("FL_LONG")) {
+		test_200_sessions_a_second(2);
+		test_200_sessions_a_second(3);
+	}
+	return 0;
+}
