@@ -109,6 +109,22 @@ static void sample_flows(const struct lb_director_tables *t, struct sampled *by_
 	}
 }
 
+/* The part of the sources' ports that new flows can get. TCP takes any, and UDP those that peers lend (lb_port_share.h). */
+static double usable_part(const struct lb_director_tables *t, const struct server_row *row, const struct server_pool *service)
+{
+	const uint32_t shares = (t->pools[row->entry.pool].options >> LB_POOL_LAST_SHARE_SHIFT) + 1U;
+	uint32_t offerers;
+	double of_udp;
+
+	if (!t->state) /* the programs are of a release that keeps to its share */
+		return 1.0 / shares;
+	if (!service->udp)
+		return 1;
+	offerers = LB_ONCE(t->state->loans.families[ip_address_is6(row->real)].offerers);
+	of_udp = (double)(__builtin_popcount(lb_loan_shares(offerers, shares)) ?: 1) / shares;
+	return service->tcp ? (1 + of_udp) / 2 : of_udp;
+}
+
 /* Each protocol and target port has source ports of its own. This assumes that the flows are spread over them. */
 static double ports_used(const struct lb_director_tables *t, const struct server_row *row, const struct server_pool *service,
 			 struct sampled sampled)
@@ -127,7 +143,7 @@ static double ports_used(const struct lb_director_tables *t, const struct server
 		ports += ip_address_equals(ip_address_of6(source), row->source) ? t->director->shared_count
 										: 65536U - LB_SOURCE_PORT_FIRST;
 	}
-	ports /= (pool->options >> LB_POOL_LAST_SHARE_SHIFT) + 1U;
+	ports = (uint64_t)((double)ports * usable_part(t, row, service));
 	ports *= row->entry.port_be ? (uint32_t)service->tcp + service->udp : service->ports;
 	if (!ports || held <= 0 || row->entry.forward != LB_FORWARD_FULLNAT)
 		return 0;

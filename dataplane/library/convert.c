@@ -255,6 +255,17 @@ static void stand_in_for_name(bool is_ipv6, uint32_t index, struct director_serv
 		server->addr_be = reserved_be;
 }
 
+static void add_shared_sources(const struct static_service *from, struct dp_service *to, struct dp_plan *plan)
+{
+	struct ip_address *sources = dp_plan_take(plan, from->source_count, sizeof(*sources));
+
+	if (!sources)
+		return;
+	memcpy(sources, from->sources, from->source_count * sizeof(*sources));
+	to->shared_sources = sources;
+	to->shared_source_count = from->source_count;
+}
+
 static void add_servers(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_service *to,
 			struct dp_plan *plan)
 {
@@ -269,6 +280,8 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	to->server_options.flags |= failover_port_share(mesh, from);
 	if (from->server_options.flags & SERVER_OPTION_NO_REPLY)
 		to->server_options.flags |= LB_POOL_NO_REPLY;
+	if (failover_port_share(mesh, from))
+		add_shared_sources(from, to, plan);
 	to->idle_directors = failover_idle_peers(mesh, from);
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
 		servers[i] = server_of(host, from, &from->backends[i]);

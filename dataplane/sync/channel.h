@@ -18,6 +18,7 @@ enum frame_type {
 	FRAME_PADDING,  /* its copies are zeros */
 	FRAME_MTU,      /* before each FRAME_ACK too; value: the uplink's */
 	FRAME_ENTRIES,  /* likewise; value: about how many entries of the flow table are in use */
+	FRAME_LOANS,    /* among the copies, with a struct loan_statement in their place; value: 1 for IPv6 */
 };
 
 enum { FITNESS_CUT_OFF = 1 << 16, FITNESS_INCOMPLETE = 1 << 17 };

@@ -132,6 +132,7 @@ static void send_table(struct sync_peers *all, struct sync_peer *p)
 		return;
 	p->next_entry = UINT32_MAX;
 	send_frame(all, p, (struct frame){.type = FRAME_COMPLETE}, NULL);
+	sync_lending_greet(all, p);
 }
 
 static void import(struct sync_peers *all, struct sync_peer *p, const struct frame *frame, uint32_t origin, uint32_t age_ms)
@@ -386,6 +387,7 @@ static void take_frames(struct sync_peers *all, struct sync_peer *p, struct chan
 		if (!frame)
 			return;
 		take_frame(all, p, frame);
+		sync_lending_take(all, p, frame);
 	}
 }
 
@@ -558,6 +560,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 		receive_copies(all, p);
 	}
 	send_batch(all);
+	sync_lending_work(all);
 	FOR_EACH_PEER (all, p) {
 		for (int which = 0; which < SYNC_CHANNELS; which++) {
 			struct channel *c = p->channels[which];
@@ -619,5 +622,6 @@ void sync_peers_close(struct sync_peers *all)
 		for (int which = 0; which < SYNC_CHANNELS; which++)
 			channel_close(&p->channels[which]);
 	fork_close_now(all->listener);
+	sync_lending_close(all);
 	copies_free(&all->copies);
 }

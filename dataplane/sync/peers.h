@@ -7,6 +7,7 @@
 #include "dataplane/survival.h"
 #include "dataplane/sync/board.h"
 #include "dataplane/sync/channel.h"
+#include "dataplane/sync/lending.h"
 #include "dataplane/sync_status.h"
 
 enum { SYNC_FROM, SYNC_TO, SYNC_UNPROVEN, SYNC_CHANNELS, SYNC_FDS_MAX = SYNC_CHANNELS * DP_SYNC_NODES_MAX };
@@ -46,6 +47,7 @@ struct sync_peers {
 	uint64_t last_scan, last_scan_ms;   /* before the thread ends; 0: not yet made, not yet wanted */
 	uint32_t batched;
 	struct copy batch[FRAME_COPIES_MAX];
+	struct sync_lending lending;
 };
 
 void sync_peers_open(struct sync_peers *all);

@@ -99,4 +99,5 @@ void sync_roster_follow(struct sync_peers *all, const struct dp_mesh *mesh)
 		for (int which = 0; which < SYNC_CHANNELS; which++)
 			channel_close(&earlier.at[old].channels[which]);
 	}
+	sync_lending_follow_roster(all);
 }

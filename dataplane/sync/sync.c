@@ -18,6 +18,7 @@
 #include "dataplane/sync/peers.h"
 #include "dataplane/sync/pinned.h"
 #include "dataplane/sync/roster.h"
+#include "dataplane/sync/sources.h"
 #include "lbtables/rules/ring.h"
 
 enum { HAND_OVER_MS = 2000 };
@@ -36,6 +37,7 @@ struct sync {
 	int to_thread, to_driver; /* eventfds */
 	uint64_t services_digest;
 	uint64_t entries_of_peers;
+	struct sync_sources sources;
 	struct dp_sync logged;
 	char pin_dir[PATH_MAX / 2];
 };
@@ -186,8 +188,23 @@ void sync_follow_tables(struct sync *s)
 	unlock_and_wake(s);
 }
 
+/* After a failure the facts grow old, and the loans end. */
+static void look_at_sources(struct sync *s)
+{
+	struct loan_facts facts[2];
+
+	if (sync_sources_look(&s->sources, s->pin_dir, facts))
+		return;
+	lock(s);
+	if (sync_lending_set_facts(&s->peers, facts))
+		unlock_and_wake(s);
+	else
+		pthread_mutex_unlock(&s->lock);
+}
+
 static void release(struct sync *s)
 {
+	sync_sources_free(&s->sources);
 	sync_peers_close(&s->peers);
 	sync_notes_unmap(s->peers.copies.notes, s->peers.copies.entries);
 	xdp_maps_close(&s->maps);
@@ -198,6 +215,7 @@ static void release(struct sync *s)
 
 static void stop(struct sync *s, uint64_t within_ms)
 {
+	look_at_sources(s);
 	lock(s);
 	s->ends_ms = dp_now_ms() + within_ms;
 	unlock_and_wake(s);
@@ -337,6 +355,8 @@ static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct
 			return error_set(error, err, "cannot start copying flows: %s", strerror(-err));
 	}
 	sync_follow_tables(*sync);
+	if (sync_sources_follow(&(*sync)->sources, mesh))
+		return error_set(error, -ENOMEM, "no memory for the list of shared sources");
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		services_digest += ring_name(mesh->services[i].name, strlen(mesh->services[i].name));
 	lock(*sync);
@@ -386,6 +406,7 @@ bool sync_work(struct sync *s, director_added *added, void *context)
 		return false;
 	if (s->map_error)
 		sync_follow_tables(s);
+	look_at_sources(s);
 	eventfd_read(s->to_driver, &(eventfd_t){0});
 	lock(s);
 	status = s->peers.status;

@@ -137,6 +137,7 @@ LONGER = (
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/own_ports_test",  # apply_test
+    *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest
     "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
     "e2e/scale_test",  # connections_test.ClusterTest
