@@ -24,8 +24,9 @@ enum {
 	LB_LEVELS_A_STEP = 4,
 	LB_PROBE_UNFINISHED = 28,
 	LB_PROBE_ANY = 32,
-	LB_PROBES_A_DOUBLING = 4, /* of a window, from LB_PROBE_UNFINISHED on */
-	LB_NO_REPLY_PORTS = 256,  /* enough for a server's NIC and sockets to spread them */
+	LB_PROBES_A_DOUBLING = 4,  /* of a window, from LB_PROBE_UNFINISHED on */
+	LB_PORTS_A_CONNECTION = 4, /* in a window, for each open one */
+	LB_NO_REPLY_PORTS = 256,   /* enough for a server's NIC and sockets to spread them */
 };
 
 /* The least idle ticks of a finished connection's lease. */
@@ -193,6 +194,16 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	if (d->options & LB_POOL_PROXY)
 		seq -= lb_proxy_length(d->flow.conn.word);
 	return lb_probe_leases(env, d, probe, lb_probe_ways(range, port), seq);
+}
+
+/* Most ports of a window must be those of finished connections, so a server with many open ones gets a wider one. */
+lb_inline uint32_t lb_probe_window(struct lb_env *env, const struct lb_director_state *state, uint32_t server)
+{
+	const uint32_t window = LB_PEEK(state->port_window);
+	const uint64_t *load = window ? lb_env_server_load(env, server) : (const uint64_t *)0;
+	const uint32_t needed = load ? LB_PORTS_A_CONNECTION * (uint32_t)lb_read_once(load) : 0;
+
+	return needed > window ? needed : window;
 }
 
 /*

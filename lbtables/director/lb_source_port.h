@@ -235,7 +235,7 @@ lb_cold int lb_open_port(struct lb_env *env, struct lb_directed *d, uint32_t ado
 	d->window = lb_conn_passes_no_reply(d->flow.conn.word) ? LB_NO_REPLY_PORTS : 0;
 	if (lb_probe_uses_leases(d)) {
 		d->probe = (uint8_t)lb_probe_first(lb_read_once16(&state->scarcity[d->pick.server % LB_SERVERS_MAX]), d->now);
-		d->window = LB_PEEK(state->port_window);
+		d->window = lb_probe_window(env, state, d->pick.server);
 	}
 	LB_NO_UNROLL
 	for (uint64_t i = 0; i < LB_PORT_PROBES && d->probe < LB_PORT_PROBES; i++) {

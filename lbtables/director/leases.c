@@ -4,7 +4,7 @@
 
 #include "lbtables/director/lb_lease.h"
 
-enum { SAMPLES = 1024, CROWDED_PERCENT = 50, WINDOW_MIN = 64 };
+enum { SAMPLES = 1024, CROWDED_PERCENT = 50, PERCENT_A_HALVING = 10, WINDOW_MIN = 64 };
 
 /* From a sample. */
 static uint32_t percent_live(const struct lb_director_tables *t, uint64_t now_ns)
@@ -42,10 +42,12 @@ static uint32_t count_busy(const struct lb_director_tables *t)
 void leases_follow_crowding(struct lb_director_tables *t, uint64_t now_ns)
 {
 	const uint32_t room = lb_lease_buckets(t->groups) * LB_LEASE_WAYS / (100 / CROWDED_PERCENT);
+	const uint32_t percent = percent_live(t, now_ns);
 	uint32_t window = 0;
 
-	if (percent_live(t, now_ns) > CROWDED_PERCENT) {
+	if (percent > CROWDED_PERCENT) {
 		window = room / (count_busy(t) ?: 1);
+		window >>= (percent - CROWDED_PERCENT) / PERCENT_A_HALVING; /* each of a server's ports has a window of its own */
 		if (window < WINDOW_MIN)
 			window = WINDOW_MIN;
 	}
