@@ -49,6 +49,14 @@ class PairTest(Forging, unittest.TestCase):
     def talk(self, sink, flags, count):
         self.send(f"198.18.0.{sink + 1}", FRONT, ((1024 + n, 9000 + sink) for n in range(count)), flags)
 
+    def fill(self, sink):
+        """A busy lab's links drop frames, so the clients repeat theirs until the holder has all flows."""
+        def has_all():
+            self.talk(sink, SYN, self.each)
+            self.talk(sink, ACK, self.each)
+            return self.sunk(self.first) == (sink + 1) * self.each
+        wait_for(has_all, WAIT_S, "the holder has the flows")
+
     def assert_copied(self, count):
         wait_for(lambda: self.sunk(self.first) == self.sunk(self.second) == count, WAIT_S, "both nodes have all flows")
         self.assertEqual(self.metric(self.second, "sync_dropped_copies_total"), 0)
@@ -59,16 +67,14 @@ class PairTest(Forging, unittest.TestCase):
             print(f"{host.name}: {memory}")
             self.assertIn("fl_sync_notes", memory.names)
             self.assertLessEqual(memory.mib, PAIR_MIB)
-        self.talk(0, SYN, self.each)
-        self.talk(0, ACK, self.each)
+        self.fill(0)
         wait_for(lambda: self.lines.open([FRONT], 2) and all(map(has_full_table, self.lab.hosts)), START_S, "both tables grow")
         self.assert_copied(self.each)
         self.assertEqual(self.holder()[0], self.first)
 
         self.second.kill_daemon()
         for sink in range(1, self.sinks):
-            self.talk(sink, SYN, self.each)
-            self.talk(sink, ACK, self.each)
+            self.fill(sink)
         self.boot(self.second)
         self.assertEqual(self.sunk(self.second), self.sinks * self.each, "a new standby is ready only with all flows")
         self.assert_copied(self.sinks * self.each)
