@@ -825,6 +825,10 @@ bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, 
 	(void)dp, (void)services, (void)count;
 	return false;
 }
+void servers_adopt(struct dataplane *dp)
+{
+	(void)dp;
+}
 void servers_close_flows(struct dataplane *dp)
 {
 	(void)dp;
