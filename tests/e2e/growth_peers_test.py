@@ -57,6 +57,11 @@ class PairTest(Forging, unittest.TestCase):
             return self.sunk(self.first) == (sink + 1) * self.each
         wait_for(has_all, WAIT_S, "the holder has the flows")
 
+    def have_grown(self):
+        self.lines.open([FRONT], 2)
+        self.assertEqual(self.sunk(self.first), self.each, "ACTIVE stays true, or `drain --wait` would end")
+        return all(map(has_full_table, self.lab.hosts))
+
     def assert_copied(self, count):
         wait_for(lambda: self.sunk(self.first) == self.sunk(self.second) == count, WAIT_S, "both nodes have all flows")
         self.assertEqual(self.metric(self.second, "sync_dropped_copies_total"), 0)
@@ -68,7 +73,7 @@ class PairTest(Forging, unittest.TestCase):
             self.assertIn("fl_sync_notes", memory.names)
             self.assertLessEqual(memory.mib, PAIR_MIB)
         self.fill(0)
-        wait_for(lambda: self.lines.open([FRONT], 2) and all(map(has_full_table, self.lab.hosts)), START_S, "both tables grow")
+        wait_for(self.have_grown, START_S, "both tables grow")
         self.assert_copied(self.each)
         self.assertEqual(self.holder()[0], self.first)
 

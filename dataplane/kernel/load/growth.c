@@ -69,6 +69,32 @@ static int find_retired(const struct dataplane *dp, struct fl_sizes *old)
 	return err && err != -ENOENT ? err : !err && old->generation < dp->growth.sizes.generation;
 }
 
+static bool has_flows_in_other(const char *pin_dir)
+{
+	struct fl_sizes old, next;
+
+	if (sizes_read(other_of(pin_dir).path, &old) || sizes_read(pin_dir, &next))
+		return false;
+	for (const struct map_row *row = map_rows; row < map_rows + XDP_MAP_COUNT; row++)
+		if (row->carry == CARRY_COUNTERS && old.halvings[row->group] != next.halvings[row->group])
+			return false; /* only the new generation has all counters */
+	return old.generation < next.generation && !old.has_handed_over && sizes_differ_in_flows(&old, &next);
+}
+
+int growth_open_maps_in_use(struct xdp_maps *maps, const char *pin_dir, enum xdp_maps_mode mode, struct error *error)
+{
+	const struct folder other = other_of(pin_dir);
+
+	for (;;) {
+		const bool is_other = has_flows_in_other(pin_dir);
+		const int err = xdp_maps_open(maps, is_other ? other.path : pin_dir, mode, error);
+
+		if (is_other == has_flows_in_other(pin_dir))
+			return err;
+		xdp_maps_close(maps);
+	}
+}
+
 static int failure(struct error *error, int err)
 {
 	return err < 0 ? error_set(error, err, "cannot enlarge the tables: %s", strerror(-err)) : err;
@@ -183,8 +209,7 @@ static int switch_from(struct dataplane *dp, struct retired *old)
 	if (err)
 		return err;
 	/* A second merge would run beside the new XDP program, which no pause stops. */
-	if (old->sizes.has_handed_over ||
-	    (!has_grown(dp, old, FL_SIZE_FLOWS) && !has_grown(dp, old, FL_SIZE_CONNS) && !has_grown(dp, old, FL_SIZE_BINDINGS)))
+	if (old->sizes.has_handed_over || !sizes_differ_in_flows(&old->sizes, &dp->growth.sizes))
 		return replace_filters(old);
 	err = xdp_maps_open(&old->maps, old->folder.path, XDP_MAPS_READ, NULL);
 	if (err)

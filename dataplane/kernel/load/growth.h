@@ -24,6 +24,7 @@
  */
 #include "bpf/sizes.h"
 #include "dataplane/dataplane.h"
+#include "dataplane/kernel/load/maps.h"
 
 struct growth {
 	struct fl_sizes sizes;     /* of the tables that are open */
@@ -50,6 +51,9 @@ int growth_for_mesh(struct dataplane *dp, const struct dp_mesh *mesh, struct err
 int growth_for_failure(struct dataplane *dp, int err, struct error *error);
 /* Looks at most five times a second. True: apply again. */
 bool growth_for_traffic(struct dataplane *dp);
+
+/* As xdp_maps_open, for a reader. Until the switch it gets the old generation, because the new one has no flows or loads yet. */
+int growth_open_maps_in_use(struct xdp_maps *maps, const char *pin_dir, enum xdp_maps_mode mode, struct error *error);
 
 /* Unpins all maps of both generations. */
 void growth_unpin(const char *pin_dir);

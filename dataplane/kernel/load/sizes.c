@@ -84,6 +84,14 @@ uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group)
 	return map_rows[map_of_group(group)].entries >> sizes->halvings[group];
 }
 
+bool sizes_differ_in_flows(const struct fl_sizes *old, const struct fl_sizes *next)
+{
+	for (enum fl_size group = FL_SIZE_FLOWS; group <= FL_SIZE_BINDINGS; group++)
+		if (old->halvings[group] != next->halvings[group])
+			return true;
+	return false;
+}
+
 int sizes_read(const char *pin_dir, struct fl_sizes *sizes)
 {
 	const int fd = pins_open_map(pin_dir, XDP_MAP_SIZES, NULL);

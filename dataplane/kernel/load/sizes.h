@@ -27,6 +27,8 @@ struct lb_tables sizes_capacity(const struct dp_options *options, bool grows);
 struct lb_tables sizes_capacity_of_new(const struct dp_options *options);
 /* A pinned table keeps its size. -ESTALE and a warning: one that the mesh uses has another than the options give it. */
 int sizes_check_limits(const struct dp_options *options, const struct dp_mesh *mesh, struct error *warning);
+/* Does a growth between these merge flows, in a pause? */
+bool sizes_differ_in_flows(const struct fl_sizes *old, const struct fl_sizes *next);
 /* Of the group's first map. */
 uint32_t sizes_entries(const struct fl_sizes *sizes, enum fl_size group);
 #endif

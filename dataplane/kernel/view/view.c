@@ -15,6 +15,7 @@
 #include "dataplane/dpdk/state.h"
 #include "dataplane/ipsec.h"
 #include "dataplane/kernel/load/entries.h"
+#include "dataplane/kernel/load/growth.h"
 #include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/overlay/vip_counts.h"
 #include "dataplane/kernel/view/outcomes.h"
@@ -38,7 +39,7 @@ static int open_view(const char *pin_dir, const char *run_dir, enum xdp_maps_mod
 
 	if (!view)
 		return error_set(error, -ENOMEM, "out of memory");
-	err = xdp_maps_open(&view->maps, pin_dir ? pin_dir : DP_PIN_DIR, mode, error);
+	err = growth_open_maps_in_use(&view->maps, pin_dir ? pin_dir : DP_PIN_DIR, mode, error);
 	if (err) {
 		free(view);
 		return err;
