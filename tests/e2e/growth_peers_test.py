@@ -21,6 +21,7 @@ from lab.tools import BUILD
 
 FULL_ENTRIES = 2 << 20
 PAIR_MIB, CLUSTER_MIB, MANY_CPUS = 16, 200, 128  # docs/limits.md
+UNREPORTED_MIB = 20  # what a guest with so many CPUs takes beyond the sizes of maps and programs
 
 
 def readme_service(servers, name="web", port=HTTP):
@@ -123,7 +124,7 @@ class ClusterTest(DefaultCluster, unittest.TestCase):
         self.form()
         memory = KernelMemory(self.node, MANY_CPUS)
         print(f"with {MANY_CPUS} CPUs: {memory}")
-        self.assertLess(memory.mib, CLUSTER_MIB)
+        self.assertLess(memory.mib + UNREPORTED_MIB, CLUSTER_MIB)
         self.assertEqual(entries(self.node, "fl_conns"), FULL_ENTRIES, "a burst needs no daemon")
 
     def run_tasks(self, port):

@@ -41,11 +41,12 @@ static const uint8_t beside_servers[FL_SIZE_COUNT] = {
  * traffic fills have their full size, so no burst needs the daemon, and no growth pauses new flows.
  */
 static const struct fl_sizes by_mesh = {.halvings = {
-					    [FL_SIZE_BACKENDS] = 5, /* 2,304 */
+					    [FL_SIZE_BACKENDS] = 6, /* 1,152 */
 					    [FL_SIZE_TASKS] = 7,    /* 256 */
 					    [FL_SIZE_SERVERS] = 6,  /* 256 */
-					    [FL_SIZE_SLOTS] = 2,    /* 4,194,304 */
-					    [FL_SIZE_CELLS] = 3,    /* 1,048,576 */
+					    [FL_SIZE_RINGS] = 4,    /* 4,096 */
+					    [FL_SIZE_SLOTS] = 4,    /* 1,048,576 */
+					    [FL_SIZE_CELLS] = 5,    /* 262,144 */
 					}};
 
 static bool stays_at_full_size(const struct dp_options *o, enum xdp_map map)
@@ -58,7 +59,7 @@ static struct fl_sizes first_by_mesh(const char *pin_dir, const struct dp_option
 	struct fl_sizes sizes = by_mesh;
 
 	if (o->keeps_tables)
-		sizes.halvings[FL_SIZE_SLOTS] = sizes.halvings[FL_SIZE_CELLS] = 0;
+		sizes.halvings[FL_SIZE_RINGS] = sizes.halvings[FL_SIZE_SLOTS] = sizes.halvings[FL_SIZE_CELLS] = 0;
 	for (enum xdp_map map = 0; map < XDP_MAP_COUNT; map++) {
 		const uint32_t pinned = stays_at_full_size(o, map) ? pins_entries(pin_dir, map) : 0;
 
