@@ -200,6 +200,12 @@ static int plan_servers(struct plan *plan, const struct director_service *servic
 	return 0;
 }
 
+/* Ids go round within the present table, so that servers which come and go do not make it grow. */
+static uint32_t id_count(const struct lb_director_tables *t)
+{
+	return t->server_count ?: LB_SERVERS_MAX;
+}
+
 /* A server keeps its entry, also a removed one that returns. A free entry has a flow if a CPU was slow to add it. */
 static int plan_ids(const struct lb_director_tables *t, struct plan *plan)
 {
@@ -214,9 +220,9 @@ static int plan_ids(const struct lb_director_tables *t, struct plan *plan)
 	}
 	for (uint32_t i = plan->count; i-- > 0;) {
 		while (!plan->id[i]) {
-			if (looked++ == LB_SERVERS_MAX)
+			if (looked++ == id_count(t))
 				return -EMFILE;
-			next = (next + 1) % LB_SERVERS_MAX;
+			next = (next + 1) % id_count(t);
 			if (next && t->servers[next].state == LB_SERVER_FREE && !lb_read_once(lb_director_load(t, next)))
 				plan->id[i] = (uint16_t)next;
 		}
@@ -348,11 +354,9 @@ static void write_identity(struct lb_director_tables *t, uint32_t id, uint32_t p
 
 uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const struct director_server *server)
 {
-	for (uint32_t i = 1; i <= LB_SERVERS_MAX; i++) {
-		const uint32_t id = (t->director->next_server + i) % LB_SERVERS_MAX;
+	for (uint32_t i = 1; i <= id_count(t); i++) {
+		const uint32_t id = (t->director->next_server + i) % id_count(t);
 
-		if (t->server_count && id >= t->server_count)
-			break;
 		if (id && t->servers[id].state == LB_SERVER_FREE && !lb_read_once(lb_director_load(t, id))) {
 			write_identity(t, id, pool, server);
 			STORE(t->servers[id].state, LB_SERVER_REMOVED);

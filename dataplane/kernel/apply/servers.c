@@ -118,12 +118,6 @@ int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *
 	return pool;
 }
 
-/* Only an apply grows the tables. */
-static bool has_room(const struct lb_director_tables *t, const struct dp_service *s)
-{
-	return t->server_count == LB_SERVERS_MAX || t->director->next_server + s->server_count < t->server_count;
-}
-
 bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, uint32_t count)
 {
 	bool is_set = dp->tables && dp->has_applied && tables_of(dp) && !xdp_maps_wake_one(&dp->maps, XDP_MAP_CELLS);
@@ -133,7 +127,7 @@ bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, 
 	sync_hold_imports(dp->sync, true);
 	dp->servers.routes.hop = (struct server_hop){0};
 	for (uint32_t i = 0; is_set && i < count; i++) {
-		const int pool = has_room(tables_of(dp), &services[i]) ? servers_set(dp, &services[i], NULL) : 0;
+		const int pool = servers_set(dp, &services[i], NULL);
 
 		is_set = pool > 0;
 		if (is_set)

@@ -81,9 +81,19 @@ static void of_namespaces(struct dataplane *dp, const struct dp_mesh *mesh, stru
 		sizes->halvings[FL_SIZE_NETWORKS] = 0;
 }
 
+/* With the id 0, which means none. */
+static uint32_t server_ids_used(const struct lb_director_tables *t)
+{
+	uint32_t used = 1;
+
+	for (uint32_t id = 1; id < t->server_count; id++)
+		used += t->servers[id].state != LB_SERVER_FREE || lb_read_once(lb_director_load(t, id));
+	return used;
+}
+
 static void of_servers(const struct lb_director_tables *t, const struct dp_mesh *mesh, struct fl_sizes *sizes)
 {
-	uint64_t pools = 1, servers = t->director->next_server + 1, cells = 0;
+	uint64_t pools = 1, servers = server_ids_used(t), cells = 0;
 
 	for (uint32_t id = 1; id < sizes_entries(sizes, FL_SIZE_POOLS); id++)
 		pools += t->pools[id].name != 0;
@@ -180,7 +190,7 @@ static bool needs_full_size(const struct dataplane *dp, enum fl_size group, uint
 void demand_of_traffic(struct dataplane *dp, struct fl_sizes *sizes)
 {
 	if (dp->sync) /* for a server that only a peer lists */
-		need(sizes, FL_SIZE_SERVERS, dp->maps.tables.director.director->next_server + 2);
+		need(sizes, FL_SIZE_SERVERS, server_ids_used(&dp->maps.tables.director) + 1);
 	for (enum fl_size group = FL_SIZE_FLOWS; group <= FL_SIZE_SOCKETS; group++) {
 		const uint32_t percent = sizes->halvings[group] ? percent_of(dp, group) : 0;
 		const bool is_conns = group == FL_SIZE_CONNS;

@@ -346,6 +346,11 @@ static void test_counters_follow_the_mesh_and_not_its_history(void **state)
 		apply_model();
 	assert_int_equal(dp->growth.sizes.generation, 0);
 
+	dp->maps.tables.director.director->next_server = dp->maps.tables.director.server_count - 1; /* after many changes */
+	model->extras = 2;
+	apply_model();
+	assert_int_equal(dp->growth.sizes.generation, 0);
+
 	backends = pins_entries(PINS, XDP_MAP_BACKEND_STATS);
 	assert_int_equal(dp->maps.tables.backend_count, backends);
 	model->extras = EXTRAS_MAX;
