@@ -13,6 +13,8 @@ bpf_args = ['-target', 'bpf', '-mcpu=v3', '-O2', '-g', '-Wall', '-Wextra', '-Wer
   '-Wno-unused-function', '-ffreestanding',
   '-fno-strict-aliasing', # as for the host: checksums read in 32 bits what was written in 16
   '-ftrivial-auto-var-init=zero', # clang may spill a variable that has no value yet, and the verifier refuses that
+  # clang then finds no source text for the line info, of which the kernel would keep half a MiB.
+  '-fdebug-compilation-dir=/nonexistent', '-fdebug-prefix-map=' + source_root + '=',
   '-iquote' + source_root]
 if host_machine.cpu_family() == 'x86_64'
   bpf_args += '-D__TARGET_ARCH_x86' # needs no instructions for memory order (lbtables/packet/lb_bytes.h)

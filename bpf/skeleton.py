@@ -34,10 +34,10 @@ def section_at(elf: bytearray, wanted: bytes) -> int:
     return next(offset for name, offset in sections if elf.startswith(wanted + b"\0", sections[names][1] + name))
 
 
-def longest_lines(elf: bytearray) -> tuple[int, int]:
-    """(offset, count) of the line info of the largest section. The kernel's btf.rst has the format."""
+def line_runs(elf: bytearray) -> list[tuple[int, int]]:
+    """(offset, count) of the line info of each section. The kernel's btf.rst has the format."""
     if b".BTF.ext\0" not in elf:  # it has no program
-        return 0, 0
+        return [(0, 0)]
     start = section_at(elf, b".BTF.ext")
     header_size, offset, length = struct.unpack_from("<4xI8xII", elf, start)
     at = start + header_size + offset
@@ -49,15 +49,25 @@ def longest_lines(elf: bytearray) -> tuple[int, int]:
         count, = struct.unpack_from("<4xI", elf, at)
         runs.append((at + 8, count))
         at += 8 + count * LINE_INFO_BYTES
-    return max(runs, key=lambda run: run[1])
+    return runs
+
+
+def name_files(elf: bytearray, first: int, count: int) -> None:
+    """The records have no source text (meson.build). Linux 6.1 prints only that, so each gets its file's name in its place."""
+    for at in range(first, first + count * LINE_INFO_BYTES, LINE_INFO_BYTES):
+        file, _, position = struct.unpack_from("<3I", elf, at + 4)
+        struct.pack_into("<3I", elf, at + 4, file, file, position & ~COLUMN_MASK)
 
 
 def pack(elf: bytearray) -> bytes:
-    first, count = longest_lines(elf)
+    runs = line_runs(elf)
+    for run in runs:
+        name_files(elf, *run)
+    first, count = max(runs, key=lambda run: run[1])
     previous = 0
     for at in range(first, first + count * LINE_INFO_BYTES, LINE_INFO_BYTES):
-        offset, file, text, position = struct.unpack_from("<4I", elf, at)
-        struct.pack_into("<4I", elf, at, (offset - previous) % 2**32, file, text, position & ~COLUMN_MASK)
+        offset, = struct.unpack_from("<I", elf, at)
+        struct.pack_into("<I", elf, at, (offset - previous) % 2**32)
         previous = offset
     return struct.pack("<III", len(elf), first, count) + zlib.compress(elf, 8)
 
