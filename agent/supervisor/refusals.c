@@ -13,7 +13,8 @@ static const struct {
 	enum lb_reason reason;
 	const char *cure;
 } kinds[REFUSAL_KINDS] = {
-    {LB_REASON_DROP_SOURCE_PORTS, "add servers or \"sources\"; for UDP, set \"udp_one_reply\", \"udp_no_reply\" or shorter \"timeouts\""},
+    {LB_REASON_DROP_SOURCE_PORTS,
+     "add servers or \"sources\"; for UDP, set \"udp_one_reply\", \"udp_no_reply\" or shorter \"timeouts\""},
     {LB_REASON_DROP_SERVER_FLOWS, "raise limits.flows, or shorten \"timeouts\""},
 };
 

@@ -21,6 +21,7 @@ enum {
 	LB_CELLS_DEFAULT = 1 << 23, /* x 2 bytes */
 	LB_CONN_WAYS = 8,
 	LB_CONN_GROUPS_DEFAULT = 1 << 18, /* x 264 bytes: 2,097,152 entries in 66 MiB */
+	LB_CONN_GROUPS_SMALL = 1 << 13,
 	LB_CONN_GROUPS_MAX = 1 << 23,
 	LB_SERVER_FILTER_WORDS = 1024,
 	LB_SOURCE_PORT_FIRST = 1024,
@@ -379,10 +380,12 @@ struct lb_lease_bucket {
 	struct lb_lease way[LB_LEASE_WAYS];
 };
 
-/* Beside a flow table of so many groups: a lease for each flow. */
+/* Beside a flow table of so many groups: a lease for each flow. A node's first table grows long before it needs half of those. */
 lb_inline uint32_t lb_lease_buckets(uint32_t groups)
 {
-	return (((groups - 1) / 2) | (LB_LEASE_PAGE_BUCKETS - 1)) + 1;
+	const uint32_t mask = groups > LB_CONN_GROUPS_SMALL ? (groups - 1) / 2 : (groups - 1) / 4;
+
+	return (mask | (LB_LEASE_PAGE_BUCKETS - 1)) + 1;
 }
 
 /* The lease that a SYN has chosen. */

@@ -160,29 +160,26 @@ static void follow_drain(const struct lb_director_tables *t, struct lb_server *s
 		LB_SET(s->drained, (uint8_t)next);
 }
 
-/* Counts a second of a free entry. True: it has lost its address. */
-static bool forget_address(struct lb_server *s)
+/* Counts a second of a free entry, which loses its address in the end. */
+static void forget_address(struct lb_server *s)
 {
 	if (!s->addr_be)
-		return false;
+		return;
 	LB_SET(s->free_s, LB_ONCE(s->free_s) + 1);
-	if (LB_ONCE(s->free_s) < FREE_ADDRESS_S)
-		return false;
-	LB_SET(s->addr_be, 0);
-	return true;
+	if (LB_ONCE(s->free_s) >= FREE_ADDRESS_S)
+		LB_SET(s->addr_be, 0);
 }
 
 void director_collect(struct lb_director_tables *t, uint64_t now_ns)
 {
 	const uint32_t now = (uint32_t)(now_ns >> LB_TICK_SHIFT);
 	const uint16_t took_over = LB_ONCE(t->director->took_over);
-	bool has_forgotten = false;
 
 	if (took_over && (uint16_t)(now + 1 - took_over) > LB_TICKS_COPY)
 		__sync_val_compare_and_swap(&t->director->took_over, took_over, 0);
 	for (struct lb_server *s = t->servers + 1; s < t->servers + LB_SERVERS_MAX; s++) {
 		if (s->state == LB_SERVER_FREE) {
-			has_forgotten |= forget_address(s);
+			forget_address(s);
 			continue;
 		}
 		follow_drain(t, s, now);
@@ -191,8 +188,7 @@ void director_collect(struct lb_director_tables *t, uint64_t now_ns)
 		if (s->forward < LB_FORWARD_DR && LB_ONCE(s->refusal) && (int16_t)(now - LB_ONCE(s->refusal)) > LB_TICKS_SETTLED)
 			LB_SET(s->refusal, 0);
 	}
-	if (has_forgotten)
-		director_filter_servers(t);
+	director_filter_servers(t);
 	director_free_unused(t);
 }
 

@@ -208,8 +208,6 @@ static uint32_t named_entries(const char *pin_dir, const struct dp_options *o, e
 		return o->backends ? (uint32_t)o->backends + LB_ROSTER_ROOM : 0;
 	case XDP_MAP_TAGS:
 		return conn_groups(pin_dir, o->flows);
-	case XDP_MAP_LEASES:
-		return lb_lease_buckets(conn_groups(pin_dir, o->flows) ?: LB_CONN_GROUPS_DEFAULT);
 	case XDP_MAP_CONNS:
 	case XDP_MAP_CONNS6:
 		return conn_groups(pin_dir, o->flows) * LB_CONN_WAYS;
@@ -308,6 +306,8 @@ static uint32_t entries_to_load(const char *pin_dir, const struct dp_options *o,
 
 	if (pinned)
 		return pinned;
+	if (map == XDP_MAP_LEASES)
+		return lb_lease_buckets(entries_to_load(pin_dir, o, XDP_MAP_TAGS, halvings));
 	if (halvings && stays_at_full_size(o, map))
 		return map_rows[map].entries;
 	if (halvings)
