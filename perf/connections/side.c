@@ -11,7 +11,6 @@
 #include "perf/connections/in_process.h"
 #include "perf/connections/link.h"
 
-enum { FIRST_TICK = 1000 };
 #define TICK_NS (UINT64_C(1) << LB_TICK_SHIFT)
 #define STRIDE  UINT64_C(2654435761) /* a prime: open connections do not talk in the order of their opening */
 
@@ -29,11 +28,10 @@ static int fly(struct side *s, const struct pass *pass, uint32_t flight, struct 
 	struct traffic *t = &s->traffic;
 	struct passage p = {
 	    .frames = t->frames, .is_reply = pass->flights[flight].is_reply, .is_timed = pass->figures, .now_ns = now_ns};
+	const int64_t now_ms = s->plan.kind == SIDE_LINK ? clock_steady_ms() : (int64_t)now_ns / NS_PER_MS;
 	int err;
 
-	t->now_ms = (uint32_t)(now_ns / NS_PER_MS);
-	if (s->plan.kind == SIDE_LINK)
-		t->now_ms = (uint32_t)(clock_steady_ms() - s->opened_ms);
+	t->now_ms = (uint32_t)(now_ms - s->opened_ms);
 	err = traffic_send(t, &pass->flights[flight], batch, count);
 	if (err || !t->count)
 		return err;
@@ -169,8 +167,8 @@ int side_open(const struct plan *plan, const struct side_plan *which, const stru
 		return -ENOMEM;
 	s->plan = *which;
 	s->work = c;
-	s->tick = FIRST_TICK;
 	s->opened_ms = clock_steady_ms();
+	s->tick = (uint64_t)clock_steady_ns() / TICK_NS + 1;
 	s->connections = calloc(MAX(c->open, BATCH_CONNECTIONS), sizeof(*s->connections));
 	if (!s->connections)
 		err = -ENOMEM;

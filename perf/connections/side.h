@@ -13,7 +13,7 @@ struct side {
 	struct balancer *balancer;
 	struct traffic traffic;
 	struct connection *connections; /* the open ones, or a batch of short ones */
-	uint64_t tick;                  /* of simulated time */
+	uint64_t tick;                  /* of simulated time, which starts at the real one */
 	int64_t opened_ms;
 	uint64_t completed;         /* measured exchanges */
 	struct traffic_counts warm; /* the counts after the warm-up */
