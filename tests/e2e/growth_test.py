@@ -53,11 +53,11 @@ class GrowthTest(unittest.TestCase):
 
         with Connections(client, LINES) as connections:
             connections.open([host.ip], 200)
-            # A closed connection keeps its entries for a minute.
+            # A closed connection keeps its two entries for a minute while the table has room.
             self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 12, ports=(2000, 9999)).errors, {})
             wait_for(lambda: connections.open([host.ip], 2) and entries(host, "fl_conns") > FIRST_ENTRIES, WAIT_S, "the table grows")
             wait_for(lambda: "other" not in host.run("ls /sys/fs/bpf/fairlead").stdout, WAIT_S, "the old tables are gone")
-            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 3, ports=(10000, 31999), timeout=WAIT_S).errors, {})
+            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 2, ports=(10000, 49999), timeout=WAIT_S).errors, {})
             verdict = connections.verdict()
             self.assertEqual(verdict.broken, [], verdict)
         used = next(line.split()[1] for line in host.fairlead("usage").splitlines() if line.startswith("conns"))
