@@ -93,6 +93,13 @@ lb_inline bool lb_direct_may_be_stale(struct lb_env *env, const struct lb_direct
 	return word & LB_CONN_ONE_WAY ? word & LB_CONN_DORMANT : lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;
 }
 
+/* For a reply. Only such a one can make its flow await the client, for which lb_note.h must know whether it has data. */
+lb_inline bool lb_track_ends_silence(uint64_t word, uint32_t now)
+{
+	return (word & (LB_CONN_UDP | LB_CONN_LOCAL | LB_CONN_ESTABLISHED)) == LB_CONN_ESTABLISHED &&
+	       lb_conn_idle(word, now) >= LB_TICKS_SETTLED;
+}
+
 /*
  * Returns onward, or LB_DIRECT_TRACK, or for a request LB_DIRECT_SKIP if its flow has ended. Most packets change neither
  * state nor tick. A connection that is not open may lose its port within a tick, so each of its packets looks for the other entry.
@@ -100,7 +107,6 @@ lb_inline bool lb_direct_may_be_stale(struct lb_env *env, const struct lb_direct
 lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, int onward)
 {
 	const uint64_t word = d->flow.conn.word;
-	uint32_t shown = 0;
 
 	if (p->icmp && onward == LB_DIRECT_TO_CLIENT && (word & LB_CONN_UDP) && lb_is_unreachable(p))
 		lb_direct_note_refusal(env, d);
@@ -111,7 +117,7 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 	d->state = lb_direct_state(p->tcp_flags, word);
 	if (onward == LB_DIRECT_TO_CLIENT && !(word & (LB_CONN_UDP | LB_CONN_LOCAL)) && lb_direct_is_cut_off(env, word))
 		return lb_direct_reset(d);
-	if (onward == LB_DIRECT_TO_SERVER && lb_direct_may_be_stale(env, d)) {
+	if (onward == LB_DIRECT_TO_SERVER ? lb_direct_may_be_stale(env, d) : lb_track_ends_silence(word, d->now)) {
 		lb_segment_locate(&d->segment, p);
 		return LB_DIRECT_TRACK;
 	}
@@ -123,9 +129,7 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 		if (lb_conn_idle(word, d->now) <= 0 || lb_track_time_alone(env, d))
 			return onward;
 	}
-	if (onward == LB_DIRECT_TO_CLIENT && p->proto == LB_PROTO_TCP && p->l4)
-		shown = lb_note_needs_ack(p->tcp_flags, lb_tcp_payload(p->l4, p->total - (uint32_t)(p->l4 - p->ip)));
-	if (lb_direct_note(env, d, shown))
+	if (lb_direct_note(env, d, 0))
 		return onward;
 	return onward == LB_DIRECT_TO_CLIENT ? lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE) : LB_DIRECT_SKIP;
 }

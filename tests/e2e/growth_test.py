@@ -57,7 +57,8 @@ class GrowthTest(unittest.TestCase):
             self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 12, ports=(2000, 9999)).errors, {})
             wait_for(lambda: connections.open([host.ip], 2) and entries(host, "fl_conns") > FIRST_ENTRIES, WAIT_S, "the table grows")
             wait_for(lambda: "other" not in host.run("ls /sys/fs/bpf/fairlead").stdout, WAIT_S, "the old tables are gone")
-            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 2, ports=(10000, 49999), timeout=WAIT_S).errors, {})
+            for ports in (10000, 31999), (2000, 9999), (61000, 65535):  # the client's other sockets have those in between
+                self.assertEqual(client.flows(f"{host.ip}:{WEB + 1}", ports[1] - ports[0], ports=ports, timeout=WAIT_S).errors, {})
             verdict = connections.verdict()
             self.assertEqual(verdict.broken, [], verdict)
         used = next(line.split()[1] for line in host.fairlead("usage").splitlines() if line.startswith("conns"))
