@@ -104,11 +104,13 @@ void sync_lending_work(struct sync_peers *all)
 	struct sync_lending *lending = &all->lending;
 	const bool has_facts = lending->facts_ms && all->copies.now_ns / 1000000 < lending->facts_ms + LOANS_PAUSE_MS;
 
-	if (all->holds_imports || !has_facts)
+	if (!has_facts)
 		return;
 	FOR_EACH_FAMILY (all, l) {
 		follow_connections(all, l);
-		if (l->has_news || lending->scan != all->scan)
+		if (all->holds_imports)
+			loans_watch(l, &lending->facts[l->ipv6]);
+		else if (l->has_news || lending->scan != all->scan)
 			loans_work(l, &lending->facts[l->ipv6]);
 	}
 	lending->scan = all->scan;

@@ -18,7 +18,7 @@ struct sync_lending {
 
 /* After each change of the peers, and before any other call. */
 void sync_lending_follow_roster(struct sync_peers *all);
-/* At least once a second, or the loans rest. True: the thread must wake. */
+/* The loans rest while the facts are older than LOANS_PAUSE_MS. True: the thread must wake. */
 bool sync_lending_set_facts(struct sync_peers *all, const struct loan_facts facts[2]);
 /* For each frame on the connection from this peer. */
 void sync_lending_take(struct sync_peers *all, struct sync_peer *p, const struct frame *frame);

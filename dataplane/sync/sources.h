@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_SYNC_SOURCES_H
 #define FL_DATAPLANE_SYNC_SOURCES_H
-/* The sources whose UDP ports the node shares with its peers, and which of them it holds. For the driver's thread. */
+/* The sources whose UDP ports the node shares with its peers, and which of them it holds. */
 #include "dataplane/dataplane.h"
 #include "lbtables/loans/loans.h"
 

@@ -21,7 +21,7 @@
 #include "dataplane/sync/sources.h"
 #include "lbtables/rules/ring.h"
 
-enum { HAND_OVER_MS = 2000 };
+enum { HAND_OVER_MS = 2000, LOOK_MS = 1500 };
 
 struct sync {
 	struct sync_peers peers; /* first: it is the context of the copies' callbacks */
@@ -30,6 +30,7 @@ struct sync {
 	int map_error; /* the thread rests meanwhile */
 	bool has_news;
 	uint64_t ends_ms;
+	struct sync_sources sources; /* only the driver writes them, so it reads them without the lock */
 	uint64_t added[LB_SERVERS_MAX / 64];
 	/* The first guards the fields above. A thread takes the second before it, so that neither starves the other. */
 	pthread_mutex_t lock, turn;
@@ -37,7 +38,6 @@ struct sync {
 	int to_thread, to_driver; /* eventfds */
 	uint64_t services_digest;
 	uint64_t entries_of_peers;
-	struct sync_sources sources;
 	struct dp_sync logged;
 	char pin_dir[PATH_MAX / 2];
 };
@@ -99,6 +99,17 @@ static bool has_ended(struct sync *s)
 	return dp_now_ms() >= s->ends_ms;
 }
 
+/* The driver may be loading programs for seconds, and a gap in the facts can stop the loans for a whole UDP timeout. */
+static void look_in_drivers_place(struct sync *s)
+{
+	struct loan_facts facts[2];
+
+	if (!s->peers.lending.facts_ms || dp_now_ms() < s->peers.lending.facts_ms + LOOK_MS)
+		return;
+	if (!sync_sources_look(&s->sources, s->pin_dir, facts))
+		sync_lending_set_facts(&s->peers, facts);
+}
+
 static void *run(void *context)
 {
 	struct sync *s = context;
@@ -112,6 +123,7 @@ static void *run(void *context)
 		int timeout_ms = -1;
 		nfds_t count = 0;
 
+		look_in_drivers_place(s);
 		if (!s->map_error)
 			count = sync_peers_work(&s->peers, fds + 1, &timeout_ms);
 		if (s->has_news || awaited != s->peers.status.awaits_flows || had_peer != has_peer(&s->peers.status))
@@ -334,6 +346,16 @@ static bool follow_peers(struct sync *s, const struct dp_mesh *mesh)
 	return has_peers;
 }
 
+static int follow_sources(struct sync *s, const struct dp_mesh *mesh)
+{
+	int err;
+
+	lock(s);
+	err = sync_sources_follow(&s->sources, mesh);
+	pthread_mutex_unlock(&s->lock);
+	return err;
+}
+
 static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct dp_mesh *mesh, struct error *error)
 {
 	const bool awaits_flows = !*sync || (*sync)->logged.awaits_flows;
@@ -355,7 +377,7 @@ static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct
 			return error_set(error, err, "cannot start copying flows: %s", strerror(-err));
 	}
 	sync_follow_tables(*sync);
-	if (sync_sources_follow(&(*sync)->sources, mesh))
+	if (follow_sources(*sync, mesh))
 		return error_set(error, -ENOMEM, "no memory for the list of shared sources");
 	for (uint32_t i = 0; i < mesh->service_count; i++)
 		services_digest += ring_name(mesh->services[i].name, strlen(mesh->services[i].name));

@@ -64,25 +64,32 @@ static bool is_resolved(struct loans *l, const struct loan_head *holder, uint64_
 	return now_of(l) >= quiet_ms || has_heard_all(l);
 }
 
-void loans_follow_doubt(struct loans *l, const struct loan_facts *facts)
+void loans_watch(struct loans *l, const struct loan_facts *facts)
 {
 	const bool has_paused = !l->own.head.question || now_of(l) > l->worked_ms + LOANS_PAUSE_MS;
-	const bool is_disturbed = l->is_disturbed || has_paused || facts->held != l->own.head.held;
+
+	if (has_paused || facts->held != l->own.head.held)
+		l->is_disturbed = true;
+	l->worked_ms = now_of(l);
+}
+
+void loans_follow_doubt(struct loans *l, const struct loan_facts *facts)
+{
 	struct lb_loan_memory *memory = &table_of(l)->memory;
 	const struct loan_head *holder;
 	uint64_t quiet_ms;
 
-	l->is_disturbed = false;
-	l->worked_ms = now_of(l);
+	loans_watch(l, facts);
 	l->sources = facts->sources;
 	l->own.head.held = facts->held;
 	holder = find_holder(l);
-	if (is_disturbed)
+	if (l->is_disturbed)
 		ask(l);
-	if (is_disturbed || !holder) {
+	if (l->is_disturbed || !holder) {
 		l->own.head.is_in_doubt = true;
 		l->doubted_ms = now_of(l);
 	}
+	l->is_disturbed = false;
 	quiet_ms = l->doubted_ms + 1000ULL * facts->timeout_s + LOANS_MARGIN_MS;
 	if (follow_members(l, quiet_ms))
 		memory->has_lost = true;

@@ -66,6 +66,8 @@ static inline uint64_t loans_source_bit(const struct in6_addr *source)
 
 /* Call it after each scan, and when has_news is set. Only this function needs the tables, which must be those of the programs. */
 void loans_work(struct loans *l, const struct loan_facts *facts);
+/* In its place while the tables change. It only looks for moves, so that the break itself causes no doubt. */
+void loans_watch(struct loans *l, const struct loan_facts *facts);
 
 /* The VTEPs of all other nodes that have a share, LB_LOAN_PEERS_MAX at most. */
 void loans_set_peers(struct loans *l, const uint32_t *vteps_be, uint32_t count);

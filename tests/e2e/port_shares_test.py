@@ -87,6 +87,13 @@ class Shares:
             return [self.session(0.1) or wait_for(lambda: self.session(0.1), WAIT_S, f"session {i} opens") for i in range(count)]
         return inside(self.client.network, run)
 
+    def wait_lenders(self, holder, count):
+        """The metric counts all of TCP's ports, and UDP's in the shares that the node can get."""
+        def usable():
+            used = self.metric(holder, "service_source_ports_used_ratio")
+            return used and round(self.flows(holder) / used / SOURCE_PORTS * self.hosts)
+        wait_for(lambda: usable() == self.hosts + 1 + count, WAIT_S, f"{count} peers would lend")
+
     def lose(self, holder):
         self.cut_power(holder)
         wait_holder([host for host in self.lab.hosts if host is not holder], self.front)
@@ -95,7 +102,7 @@ class Shares:
         """The last sessions have no copies."""
         with self.keeps_connections():
             ports = self.sessions(SOURCE_PORTS // self.hosts + 2000)
-            self.assertAlmostEqual(self.metric(holder, "service_source_ports_used_ratio") * 2 * SOURCE_PORTS, self.flows(holder), delta=100)
+            self.wait_lenders(holder, self.hosts - 1)
             holder.kill_daemon()
             ports += inside(self.client.network, lambda: [*itertools.islice(iter(lambda: self.session(0.1), None), 500)])
             self.lose(holder)
@@ -172,10 +179,19 @@ class OldPeerTest(Static, unittest.TestCase):
     hosts = 3
 
     def test_old_node_succeeds_a_borrower_and_hands_back(self):
-        holder, lender, old = self.lab.hosts
+        holder = wait_holder(self.lab.hosts, FRONT)
+        lender, old = (host for host in self.lab.hosts if host is not holder)
+        # With an old peer from the start, the first loan would have to wait for a UDP timeout.
+        ports = self.sessions(2000)
+        self.wait_lenders(holder, 2)
+        old.kill_daemon()
+        old.fairlead("detach")
+        old.use_build(releases.build(releases.LATEST))
+        self.start(old)
         with self.keeps_connections():
-            ports = self.sessions(SOURCE_PORTS // 2)
-            self.assertLess(max(ports), 65536 - SOURCE_PORTS // 3)
+            self.wait_lenders(holder, 1)
+            ports += self.sessions(SOURCE_PORTS // 3)
+            self.assertEqual({self.lab.hosts[(port - 1024) * self.hosts // SOURCE_PORTS] for port in ports}, {holder, lender})
             self.cut_power(lender)
             self.cut_power(holder)
             wait_holder([old], FRONT)
@@ -186,12 +202,6 @@ class OldPeerTest(Static, unittest.TestCase):
             wait_holder([lender], FRONT)
             ports += self.sessions(3000)
         self.assertEqual(len(set(ports)), len(ports))
-
-    def setUp(self):
-        self.lab.host(3).use_build(releases.build(releases.LATEST))
-        self.start(self.node)
-        wait_holder([self.node], FRONT)
-        super().setUp()
 
 
 if __name__ == "__main__":

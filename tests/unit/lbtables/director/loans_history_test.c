@@ -39,7 +39,7 @@ static bool is_live(const struct session *s)
 	return s->used_ms && all->peers.now_ms < s->used_ms + PROMISE_MS;
 }
 
-/* The two limits in docs/failover.md. */
+/* The first two limits in docs/failover.md. */
 static bool is_excused(const struct session *s)
 {
 	const uint32_t owner = lenders_owner(all, s->seen.sport);
