@@ -55,6 +55,40 @@ lb_global int fl_listens(LB_ENV_HOOK *hook, const struct lb_addr6 *addr6, uint32
 }
 #define LB_ENV_LISTENS fl_listens
 
+lb_global int fl_has_socket(LB_ENV_HOOK *hook, uint64_t addrs, uint32_t ports, uint32_t word)
+{
+	const uint64_t here = (uint64_t)BPF_F_CURRENT_NETNS;
+	struct bpf_sock_tuple tuple = {
+	    .ipv4 = {(uint32_t)addrs, (uint32_t)(addrs >> 32), (uint16_t)ports, (uint16_t)(ports >> 16)}};
+	uint32_t size = sizeof(tuple.ipv4);
+	struct bpf_sock *socket;
+	bool listens;
+
+#ifdef FL_DIRECTOR6
+	if (word & LB_CONN_SERVER6) {
+		const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(word));
+
+		if (!server)
+			return false;
+		__builtin_memcpy(tuple.ipv6.saddr, &server->addr6, sizeof(tuple.ipv6.saddr));
+		__builtin_memcpy(tuple.ipv6.daddr, &FL_CPU(directed6)->found.source, sizeof(tuple.ipv6.daddr));
+		tuple.ipv6.sport = (uint16_t)ports;
+		tuple.ipv6.dport = (uint16_t)(ports >> 16);
+		size = sizeof(tuple.ipv6);
+	}
+#endif
+	if (word & LB_CONN_UDP)
+		socket = bpf_sk_lookup_udp(hook, &tuple, size, here, 0);
+	else
+		socket = bpf_sk_lookup_tcp(hook, &tuple, size, here, 0);
+	if (!socket)
+		return false;
+	listens = socket->state == BPF_TCP_LISTEN;
+	bpf_sk_release(socket);
+	return !listens;
+}
+#define LB_ENV_HAS_SOCKET fl_has_socket
+
 #define FL_ACCESSOR(type, name, map)                             \
 	lb_inline type *name(struct lb_env *env, uint32_t index) \
 	{                                                        \

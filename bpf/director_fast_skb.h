@@ -53,6 +53,8 @@ static __always_inline int fl_direct_fast_skb(struct __sk_buff *skb)
 	if (skb->pkt_type != FL_PACKET_HOST || frame.data + LB_AT_IP > frame.end || (frame.data[0] & 1))
 		return FL_SKB_UNDECIDED;
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server, &port);
+	if (action == LB_DIRECT_TO_CLIENT && lb_node_port_stops_datagram(&env, skb, &d.flow.conn))
+		return FL_SKB_UNDECIDED;
 	if (action == LB_DIRECT_TO_CLIENT) {
 		const struct fl_route *route = fl_route_of(skb, &d.flow.conn, lb_longest(env.segment, &frame) - LB_ETH_LEN);
 

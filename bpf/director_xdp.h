@@ -129,6 +129,8 @@ lb_global int fl_direct_fast(struct xdp_md *ctx)
 		return LB_DIRECT_UNDECIDED;
 	frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server, &port);
+	if (action == LB_DIRECT_TO_CLIENT && lb_node_port_stops_datagram(&env, ctx, &d.flow.conn))
+		return LB_DIRECT_UNDECIDED;
 	if (action == LB_DIRECT_TO_CLIENT)
 		return fl_direct_reply_fast(ctx, config, frame.data, &d);
 	if (action == LB_DIRECT_OPEN) {

@@ -4,8 +4,8 @@
  * (lb_socket.h), and tell its program that it talks to whom it asked for.
  *
  * A socket of IPv6 reaches IPv4 by mapped addresses, and then only connect6, recvmsg6 and
- * getpeername6 see it; what it sends unconnected the kernel hands to sendmsg4. There is no
- * sendmsg6: from a real IPv6 address, ::1 too, the kernel allows no way to an IPv4 one there.
+ * getpeername6 see it; what it sends unconnected the kernel hands to sendmsg4. sendmsg6 leads
+ * nobody: from a real IPv6 address, ::1 too, the kernel allows no way to an IPv4 one there.
  */
 #define LB_ENV_SKB      0
 #define LB_ENV_TASKS    1
@@ -194,6 +194,7 @@ lb_global int fl_keeps_frontend(struct bpf_sock_addr *ctx, const struct lb_dial 
 	return frontend && lb_listens_on_frontend(ctx, server, &frontend->addr, 0, dial->port_be, false);
 }
 
+#include "bpf/socket_ports.h"
 #include "bpf/vip.h"
 
 /* What the hook returns: 1 to go on, 0 with an error. */
@@ -282,13 +283,25 @@ static __always_inline int fl_dial4(struct bpf_sock_addr *ctx)
 SEC("cgroup/connect4")
 int fl_connect4(struct bpf_sock_addr *ctx)
 {
+	if (fl_directs && fl_flow_has_port(ctx, ctx->user_ip4, ctx->sk->src_ip4))
+		return fl_refuse_port();
 	return fl_dial4(ctx);
 }
 
 SEC("cgroup/sendmsg4")
 int fl_sendmsg4(struct bpf_sock_addr *ctx)
 {
+	if (fl_directs && fl_flow_has_port(ctx, ctx->user_ip4, ctx->msg_src_ip4))
+		return fl_refuse_port();
 	return fl_dial4(ctx);
+}
+
+SEC("cgroup/sendmsg6")
+int fl_sendmsg6(struct bpf_sock_addr *ctx)
+{
+	if (fl_directs && fl_flow_has_port(ctx, FL_NAME_OF(ctx->user_ip6), FL_NAME_OF(ctx->msg_src_ip6)))
+		return fl_refuse_port();
+	return 1;
 }
 
 #include "bpf/ipv6/vip.h"
@@ -301,6 +314,8 @@ int fl_connect6(struct bpf_sock_addr *ctx)
 	struct lb_peer peer = {0};
 	int verdict;
 
+	if (fl_directs && fl_flow_has_port6(ctx))
+		return fl_refuse_port();
 	if (frontend6) {
 		const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 		const uint32_t address = six ? 0 : fl_own_address6(ctx);

@@ -46,6 +46,8 @@ lb_global int fl_steer_director(struct xdp_md *ctx)
 		if (fl_direct_is_for_node(config, s) || (s->d.flow.conn.word & LB_CONN_IPV6) ||
 		    (director->routing & LB_ROUTING_RULES))
 			return FL_STEER_KERNEL;
+		if (lb_node_port_is_in_doubt(s->d.flow.conn.word, p.tcp_flags) && lb_node_port_is_bound(&env, ctx, &s->d.flow.conn))
+			return FL_STEER_KERNEL;
 		if ((config->flags & LB_CONFIG_ROUTES) && (fl_direct_fib(ctx, config, s, p.total) != BPF_FIB_LKUP_RET_SUCCESS ||
 							   s->fib.ifindex != config->uplink_ifindex))
 			return FL_STEER_KERNEL;

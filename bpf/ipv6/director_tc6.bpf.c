@@ -220,6 +220,8 @@ lb_global int fl_direct6_fast_skb(struct __sk_buff *skb)
 	if (!config || !director || (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_OUTGOING)) || config->sample_mask)
 		return FL_SKB_UNDECIDED;
 	action = lb_direct6_fast(&env, config, director, &frame, &d, d6, &server);
+	if (action == LB_DIRECT_TO_CLIENT && lb_node_port_stops_datagram(&env, skb, &d.flow.conn))
+		return FL_SKB_UNDECIDED;
 	if (action == LB_DIRECT_TO_SERVER) {
 		const struct lb_server6 *route = lb_env_server6(&env, lb_conn_server(d.flow.conn.word));
 

@@ -123,6 +123,8 @@ lb_global int fl_direct6_fast(struct xdp_md *ctx)
 	if (!config || !director || (config->flags & LB_CONFIG_OUTGOING) || config->sample_mask)
 		return LB_DIRECT_UNDECIDED;
 	action = lb_direct6_fast(&env, config, director, &frame, &d, d6, &server);
+	if (action == LB_DIRECT_TO_CLIENT && lb_node_port_stops_datagram(&env, ctx, &d.flow.conn))
+		return LB_DIRECT_UNDECIDED;
 	if (action == LB_DIRECT_TO_SERVER) {
 		const uint64_t hop = lb_read_once(&server->hop);
 

@@ -10,6 +10,7 @@
  *
  * With IPv6, pools, servers and conns each have a second table with the same indexes.
  */
+#include "lbtables/director/lb_node_port_types.h"
 #include "lbtables/director/lb_port_share_types.h"
 #include "lbtables/lb_types6.h"
 
@@ -91,6 +92,7 @@ struct lb_director_state {
 	/* The sweep's, while the leases are crowded: the ports that a server's new connections try first. 0: all. */
 	uint32_t port_window, reserved[15];
 	uint16_t scarcity[LB_SERVERS_MAX]; /* lb_probe_first; a server's changes a few times in a tick */
+	struct lb_node_ports node_ports;
 	/* At lb_cursor_place: the least weight of a pool's round << 32 | the position of its next member. */
 	uint64_t cursors[LB_POOLS_MAX];
 	uint64_t ip_ids[LB_IP_ID_COUNTERS << LB_LINE_SHIFT]; /* lb_datagram.h */

@@ -272,7 +272,7 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 
 		if (action != LB_DIRECT_OPEN)
 			return action;
-		port = d->flow.conn.word & LB_CONN_ONE_WAY ? LB_PROBE_TAKEN : lb_open_port(env, d, lb_open_adopts(d));
+		port = d->flow.conn.word & LB_CONN_ONE_WAY ? LB_PROBE_TAKEN : lb_open_port(env, hook, d, lb_open_adopts(d));
 		if (port != LB_PROBE_BUSY || lb_open_adopts(d) || (d->flow.conn.word & LB_CONN_BOUND) ||
 		    !lb_pool_next(env, &d->pick) || d->pick.server == d->pick.first)
 			break;

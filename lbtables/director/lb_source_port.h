@@ -2,6 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_SOURCE_PORT_H
 #define FL_LBTABLES_DIRECTOR_LB_SOURCE_PORT_H
 /* Takes a new flow's source port: a free one, or one whose flow has ended. */
+#include "lbtables/director/lb_node_port.h"
 #include "lbtables/director/lb_port_probe.h"
 
 /* After a new flow has found so many ports in use, it takes */
@@ -224,7 +225,7 @@ lb_cold int lb_open_repeats(struct lb_env *env, struct lb_directed *d)
 }
 
 /* enum lb_probe. An open connection must keep its client's port. */
-lb_cold int lb_open_port(struct lb_env *env, struct lb_directed *d, uint32_t adopts)
+lb_cold int lb_open_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d, uint32_t adopts)
 {
 	struct lb_director_state *state = env && d ? lb_env_state(env) : (struct lb_director_state *)0;
 	int result = LB_PROBE_BUSY;
@@ -239,11 +240,13 @@ lb_cold int lb_open_port(struct lb_env *env, struct lb_directed *d, uint32_t ado
 	}
 	LB_NO_UNROLL
 	for (uint64_t i = 0; i < LB_PORT_PROBES && d->probe < LB_PORT_PROBES; i++) {
-		const bool has_port = lb_port_propose(env, d, d->probe);
+		const bool has_port = lb_port_propose(env, d, d->probe) && !lb_node_port_is_avoided(state, d);
 
 		if (d->repeat && lb_open_repeats(env, d))
 			return LB_PROBE_RACE;
 		result = has_port ? lb_port_take(env, d) : LB_PROBE_BUSY;
+		if ((d->flow.conn.word & LB_CONN_UDP) && result == LB_PROBE_TAKEN && lb_node_port_gives_back(env, hook, d))
+			result = LB_PROBE_BUSY;
 		if (result < LB_PROBE_BUSY || adopts)
 			break;
 		d->probe++;

@@ -21,6 +21,8 @@ lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, u
 {
 	const uint64_t word = flow->word;
 
+	if (lb_node_port_is_reopened(word, tcp_flags))
+		return true;
 	if (options & LB_POOL_PROXY) {
 		if ((word & (LB_CONN_ESTABLISHED | LB_CONN_RESET)) != LB_CONN_ESTABLISHED)
 			return true;
@@ -48,6 +50,15 @@ lb_cold int lb_track_is_needed(struct lb_env *env, const struct lb_conn *flow, u
 lb_cold int lb_track_time_alone(struct lb_env *env, const struct lb_directed *d)
 {
 	return env && d && lb_note_is_alone(env, &d->flow, d->now) && lb_note_time(env, &d->flow, d->now, 0);
+}
+
+/* Likewise. 1: lb_track_datagram goes on with this UDP reply or ICMP error. */
+lb_cold int lb_track_needs_socket(struct lb_env *env, struct lb_directed *d, uint32_t is_answer)
+{
+	if (!env || !d || !lb_node_port_may_be_bound(env, &d->flow.conn))
+		return 0;
+	d->state = is_answer ? LB_CONN_ANSWERED : 0;
+	return 1;
 }
 
 /* For health checks. A server limits its ICMP errors, and the clients' datagrams may use them all up. */
@@ -112,6 +123,8 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 		lb_direct_note_refusal(env, d);
 	if (onward == LB_DIRECT_TO_CLIENT && lb_conn_passes_no_reply(word))
 		return lb_direct_drop(d, LB_REASON_DROP_NO_REPLY);
+	if (LB_SEES_SOCKETS && onward == LB_DIRECT_TO_CLIENT && (word & LB_CONN_UDP) && lb_track_needs_socket(env, d, !p->icmp))
+		return LB_DIRECT_TRACK;
 	if (p->icmp)
 		return onward;
 	d->state = lb_direct_state(p->tcp_flags, word);
@@ -181,6 +194,18 @@ lb_inline uint32_t lb_track_shown(struct lb_env *env, const struct lb_directed *
 	return lb_note_needs_ack(n->flags, n->payload) | (closes ? LB_NOTE_CLOSE : 0);
 }
 
+/* The rest of lb_direct_follow for a UDP reply to an address of the machine. An ICMP error has no d->state. */
+lb_inline int lb_track_datagram(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+{
+	const uint64_t word = d->flow.conn.word;
+
+	if (lb_node_port_cedes(env, hook, d))
+		return lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE);
+	if (!d->state || ((word & LB_CONN_ANSWERED) && lb_conn_idle(word, d->now) <= 0))
+		return LB_DIRECT_TO_CLIENT;
+	return lb_direct_note(env, d, 0) ? LB_DIRECT_TO_CLIENT : lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE);
+}
+
 /* After LB_DIRECT_TRACK. Returns enum lb_direct_action; LB_DIRECT_OPEN: the client's packet needs a new flow. */
 lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
@@ -189,6 +214,8 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 
 	if (!env || !d)
 		return LB_DIRECT_DROP;
+	if (d->flow.conn.word & LB_CONN_UDP)
+		return lb_track_datagram(env, hook, d);
 	if (lb_direct_may_be_stale(env, d) && lb_open_awaits_copy(env, d))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	if (d->flow.conn.word & LB_CONN_ONE_WAY)
@@ -196,6 +223,8 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 	if (!lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	reply = d->flow.conn.word & LB_CONN_REPLY;
+	if (reply && lb_node_port_is_in_doubt(d->flow.conn.word, d->segment.tcp[LB_TCP_FLAGS]) && lb_node_port_cedes(env, hook, d))
+		return LB_DIRECT_LEAVE;
 	action = lb_track_numbers(env, d);
 	/* These three leave the flow's state as it is. A skipped reply still goes to its client. */
 	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_DROP || action == LB_DIRECT_RESET)

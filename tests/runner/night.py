@@ -25,7 +25,7 @@ UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet")
 KERNELS = ("kernels/6.12", *(f"kernels/*.{test}" for test in (
     "differential", "director", "cards", "xdp", "dispatched6", "confined", "packets6", "e1000e", "bridge")))
 
-NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "host_changes", "offers", "servers_to_tasks")
+NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "host_changes", "node_sockets", "offers", "servers_to_tasks")
 
 OTHER_UPLINKS = (
     "uplinks/tc",

@@ -167,6 +167,21 @@ static bool is_reachable(const struct director_route *route, const struct server
 	return hop->link.is_running && (hop->is_resolved || hop->link.raw);
 }
 
+/* For the socket hooks (bpf/socket_ports.h). In a full list it replaces any other, until that is noted again. */
+static void note_source(const struct lb_director_tables *t, struct ip_address source)
+{
+	uint32_t *listed_be = t->state->node_ports.sources_be, source_be = ip_address_to4(source).s_addr, at = 0;
+
+	if (ip_address_is6(source))
+		source_be = lb_conn_name(t->director, address6_pack(&source.in6));
+	for (; at < LB_ROUTE_SOURCES && listed_be[at]; at++)
+		if (listed_be[at] == source_be)
+			return;
+	if (at == LB_ROUTE_SOURCES)
+		at = (uint32_t)(dp_now_ms() % LB_ROUTE_SOURCES);
+	LB_SET(listed_be[at], source_be);
+}
+
 /*
  * A network manager that reloads removes a link's routes for a moment. Without them the node would refuse clients, and forget their
  * affinity. So with has_grace a server keeps its last next hop, although it counts as unreachable.
@@ -196,6 +211,7 @@ static void follow_route(struct dataplane *dp, uint32_t id, bool has_grace)
 		if (!hop)
 			return;
 		follow_entry(dp, s, to, &found, &route);
+		note_source(t, found.source);
 		route.ifindex = found.ifindex;
 		route.source_be = ip_address_to4(found.source).s_addr;
 		route.mtu = mtu_of(hop, &found, ip_address_is6(to));

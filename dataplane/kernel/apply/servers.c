@@ -89,7 +89,7 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 	dp->servers.config = config;
 	if (mesh->sync_port && !dp->sync) /* before any port is published */
 		LB_SET(tables_of(dp)->director->awaits, LB_AWAITS_ALL_COPIES);
-	err = director_set_config(tables_of(dp), &config);
+	err = old_ports_set_config(&dp->servers.old_ports, tables_of(dp), &config);
 	if (err)
 		return error_set(error, err, "cannot draw the flow table's secret: %s", strerror(-err));
 	return has_forward(mesh, LB_FORWARD_LOCAL) ? follow_filter(dp, true, error) : 0;
@@ -249,6 +249,7 @@ bool servers_work(struct dataplane *dp, bool heard)
 	struct servers *s = &dp->servers;
 	const uint64_t now = dp_clock_ns(CLOCK_MONOTONIC_COARSE), now_ms = now / 1000000;
 	struct director_config config;
+	bool frees_ports = false;
 	uint32_t part;
 
 	if (!t || !t->director->tcp_ticks)
@@ -260,8 +261,10 @@ bool servers_work(struct dataplane *dp, bool heard)
 	s->swept_ms = now_ms;
 	s->unusable = count_unusable(t, &s->routes);
 	part = (t->groups + SWEEP_PARTS - 1) / SWEEP_PARTS;
-	if (!xdp_maps_wake_servers(&dp->maps))
+	if (!xdp_maps_wake_servers(&dp->maps)) {
 		director_sweep(t, s->next_group, part, now);
+		frees_ports = old_ports_work(&s->old_ports, t, part);
+	}
 	if (tickles_are_due(&s->tickles, t) && !xdp_maps_wake(&dp->maps))
 		tickles_send(&s->tickles, &dp->maps.tables);
 	xdp_maps_rest(&dp->maps);
@@ -269,7 +272,7 @@ bool servers_work(struct dataplane *dp, bool heard)
 	sync_hold_imports(dp->sync, true);
 	director_collect(t, now);
 	sync_hold_imports(dp->sync, false);
-	if (old_sources_work(&s->old_sources, &dp->maps))
+	if (frees_ports || old_sources_work(&s->old_sources, &dp->maps))
 		return !programs_are_detached(dp);
 	for (uint32_t pool = 1; pool < LB_POOLS_MAX; pool++)
 		if (s->lingering[pool / 64] >> (pool % 64) & 1 && !director_has_servers(t, pool))
@@ -290,4 +293,6 @@ void servers_reserve(const struct lb_director_tables *t, uint64_t ports[RESERVE_
 
 	for (uint32_t i = 0; d && d->reserves && i < d->shared_count; i++)
 		ports[(d->shared_first + i) / 64] |= 1ULL << ((d->shared_first + i) % 64);
+	for (uint32_t i = 0; d && t->state && i < RESERVE_WORDS; i++)
+		ports[i] |= t->state->node_ports.old[i];
 }

@@ -3,6 +3,7 @@
 #define FL_DATAPLANE_KERNEL_APPLY_SERVERS_H
 /* The driver's part of the director: pools, the egress filter and expiry. */
 #include "dataplane/dataplane.h"
+#include "dataplane/kernel/apply/old_ports.h"
 #include "dataplane/kernel/apply/old_sources.h"
 #include "dataplane/kernel/apply/route_marks.h"
 #include "dataplane/kernel/apply/server_routes.h"
@@ -17,6 +18,7 @@ struct servers {
 	uint64_t lingering[LB_POOLS_MAX / 64]; /* pools of services that have gone over to tasks */
 	struct server_routes routes;
 	struct route_marks marks;
+	struct old_ports old_ports;
 	struct old_sources old_sources;
 	struct tickles tickles;
 	struct survival survival;
@@ -48,7 +50,7 @@ void servers_follow_sync(struct dataplane *dp, bool addresses_changed);
 /* As in struct dataplane_ops. */
 int servers_open_flows(struct dataplane *dp, size_t imports, struct copies *copies);
 void servers_close_flows(struct dataplane *dp);
-/* Adds fullnat's source ports, where the kernel's own range leaves no room for them. */
+/* Adds fullnat's source ports, where the kernel's own range leaves no room for them, and the old ones. */
 void servers_reserve(const struct lb_director_tables *tables, uint64_t ports[RESERVE_WORDS]);
 /* Before any program is attached: fills what the tables of an earlier release lack. */
 void servers_adopt(struct dataplane *dp);

@@ -26,9 +26,8 @@
 
 /* Programs and, by the same names, pinned links. What tells programs whom they asked for comes
  * first. */
-static const char *const hooks[] = {"fl_getpeername4", "fl_getpeername6", "fl_recvmsg4",
-				    "fl_recvmsg6",     "fl_connect4",     "fl_connect6",
-				    "fl_sendmsg4"};
+static const char *const hooks[] = {"fl_getpeername4", "fl_getpeername6", "fl_recvmsg4", "fl_recvmsg6",
+				    "fl_connect4",     "fl_connect6",     "fl_sendmsg4", "fl_sendmsg6"};
 enum { HOOKS = sizeof(hooks) / sizeof(hooks[0]) };
 /* Maps of what sockets asked for, and of tasks' namespaces: kept for the next daemon's programs. */
 static const enum xdp_map kept[] = {XDP_MAP_SOCKETS, XDP_MAP_CONNECTIONS, XDP_MAP_NAMESPACES};
