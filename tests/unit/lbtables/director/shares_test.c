@@ -203,7 +203,7 @@ static void test_200_sessions_a_second(uint32_t nodes)
 {
 	struct lenders *all = lenders_open((struct lenders_setup){nodes, LB_SHARE_PORTS, DIRECTOR_UDP_TIMEOUT_S, false}, seed);
 
-	BED_CHECK(serves(run_sessions(all, 200, 4 * DIRECTOR_UDP_TIMEOUT_S), (1U << nodes) - 1));
+	BED_CHECK(serves(run_sessions(all, 200, 700), (1U << nodes) - 1));
 	lenders_close(all);
 }
 
