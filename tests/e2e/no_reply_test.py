@@ -5,6 +5,7 @@ import json
 import os
 import signal
 import socket
+import struct
 import time
 import unittest
 
@@ -28,16 +29,19 @@ class NoReplyTest(Cluster, unittest.TestCase):
     servers = ("one",)
 
     def send_lines(self, server):
-        """Each from a new socket. Returns the sources that the server has seen."""
+        """Each from a new port. Returns the sources that the server has seen."""
+        senders = [self.enterContext(socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP)) for _ in range(2)]
+        for number, sender in enumerate(senders, 1):  # raw, because a socket for each line would be too slow
+            sender.bind((f"10.200.0.{number}", 0))
         sources = set()
         start = time.monotonic()
         for first in range(0, COUNT, BURST):
             time.sleep(max(0, start + first / RATE - time.monotonic()))
             numbers = range(first, first + BURST)
             for number in numbers:
-                with socket.socket(type=socket.SOCK_DGRAM) as client:
-                    client.bind((f"10.200.0.{1 + number // SOURCE_PORTS}", 1024 + number % SOURCE_PORTS))
-                    client.sendto(b"%d" % number, (FRONT, SYSLOG))
+                address, port = divmod(number, SOURCE_PORTS)
+                header = struct.pack("!4H", 1024 + port, SYSLOG, 16, 0)
+                senders[address].sendto(header + b"%08d" % number, (FRONT, 0))
             lines = dict(server.recvfrom(100) for _ in numbers)
             self.assertEqual(set(map(int, lines)), set(numbers))
             sources.update(lines.values())
