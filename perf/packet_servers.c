@@ -133,11 +133,18 @@ static int close_flows(struct packet_bed *bed, const struct packet_case *c, uint
 	const struct lb_director_tables *t = &bed->director.tables.director;
 	const int err = send_all(bed, c, c->port, LB_TCP_FIN | LB_TCP_ACK, flows);
 
-	for (struct lb_conn *entry = t->conns; entry < conns_end(t); entry++) {
+	for (struct lb_conn *entry = t->conns; entry < conns_end(t); entry++)
 		if (entry->word)
-			entry->word = (entry->word | LB_CONN_FINS) - ((uint64_t)RESTED_TICKS << 32);
-		if ((entry->word & LB_CONN_RECORD) == LB_CONN_RECORD)
-			entry->numbers[0] -= UINT16_MAX;
+			entry->word = (entry->word | LB_CONN_FINS | LB_CONN_FINISHED) - ((uint64_t)RESTED_TICKS << 32);
+	for (uint32_t i = 0; i < lb_lease_buckets(t->groups) * LB_LEASE_WAYS; i++) {
+		const uint64_t ticks = (LB_LEASE_TICKS - 1) << LB_LEASE_TICK_SHIFT;
+		struct lb_lease *lease = &t->leases[i / LB_LEASE_WAYS].way[i % LB_LEASE_WAYS];
+		const uint64_t earlier = (lease->word - (RESTED_TICKS << LB_LEASE_TICK_SHIFT)) & ticks;
+
+		if (!lease->word)
+			continue;
+		lease->word = (lease->word & ~(ticks | LB_LEASE_TAKEN)) | earlier | LB_LEASE_ACKED;
+		lease->client_end -= UINT16_MAX;
 	}
 	return err;
 }

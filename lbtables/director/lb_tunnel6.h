@@ -40,18 +40,24 @@ lb_cold int lb_tunnel6_front(struct lb_env *env, const struct lb_directed *d)
 	return 1;
 }
 
-/* Writes the key of the client's packet at inner into d->flow. False: it has no ports. */
-lb_inline bool lb_tunnel6_key(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
-			      struct lb_directed6 *d6, const uint8_t *inner)
+/* Writes the key of the client's packet into d->flow. It lies in the quote, behind the tunnel's headers. 0: it has no ports. */
+lb_cold int lb_tunnel6_key(struct lb_env *env, struct lb_directed *d, uint32_t headers)
 {
-	const struct lb_config *config = lb_env_config(env);
-	uint32_t proto = inner[LB_IP_PROTO], id;
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	struct lb_directed6 *d6 = director ? LB_ENV_DIRECTED6(env) : (struct lb_directed6 *)0;
+	const struct lb_config *config = d6 ? lb_env_config(env) : (const struct lb_config *)0;
+	const uint8_t *inner;
+	uint32_t proto, id;
 
+	if (!director || !d6 || !config)
+		return 0;
+	inner = d6->quote + LB_ICMP_LEN + lb_bounded(headers, LB_GUE_LEN + LB_IP6_GROWTH);
+	proto = inner[LB_IP_PROTO];
 	d6->flow.client = (struct lb_addr6){0};
 	d->flow.conn.addrs = ((const struct lb_u64 *)(inner + LB_IP_SADDR))->v;
 	d->flow.conn.ports = lb_load32(inner + LB_IP_MIN);
 	if (inner[0] != LB_IP_PLAIN) {
-		if (!config || inner[0] >> 4 != 6 || !lb_address6_find(env, config, lb_addr6_load(inner + LB_IP6_DADDR), &id))
+		if (inner[0] >> 4 != 6 || !lb_address6_find(env, config, lb_addr6_load(inner + LB_IP6_DADDR), &id))
 			return false;
 		d6->flow.client = lb_addr6_load(inner + LB_IP6_SADDR);
 		d->flow.conn.addrs = (uint64_t)lb_handle(id) << 32 | lb_conn_name(director, d6->flow.client);
@@ -87,7 +93,7 @@ lb_cold int lb_tunnel6_error(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 	headers = header + (proto == LB_PROTO_UDP ? LB_GUE_LEN - LB_IP_MIN : 0U);
 	/* RFC 8201 section 4: an MTU below the minimum is discarded. */
 	if ((proto != LB_PROTO_UDP && proto != LB_PROTO_IPIP && proto != LB_PROTO_IPV6) || (ipv6 && d->icmp_mtu < LB_MTU6_MIN) ||
-	    !lb_tunnel6_key(env, director, d, d6, outer + lb_bounded(headers, LB_GUE_LEN + LB_IP6_GROWTH)))
+	    !lb_tunnel6_key(env, d, headers))
 		return 0;
 	if (!lb_conn_find(env, &d->flow))
 		return 0;
