@@ -271,7 +271,7 @@ static bool is_same_flow(struct import *i, const struct entry *held)
 static bool merge(struct import *i, enum copy_result *result)
 {
 	const uint64_t word = i->in.conn.word;
-	struct entry held, lease, lessee;
+	struct entry held, port, holder;
 	const bool is_held = entry_find(&i->env, i->in, &held);
 
 	if (is_held && is_same_flow(i, &held))
@@ -286,12 +286,12 @@ static bool merge(struct import *i, enum copy_result *result)
 	}
 	if (is_closed(word) && !lb_conn_lingers(word))
 		return true;
-	if (is_translated(word) && entry_find(&i->env, entry_opposite(&i->in), &lease)) {
-		const bool is_used = find_mate(&i->env, &lease, &lessee);
+	if (is_translated(word) && entry_find(&i->env, entry_opposite(&i->in), &port)) {
+		const bool is_used = find_mate(&i->env, &port, &holder);
 
-		if (is_used && !wins(i, &lessee))
+		if (is_used && !wins(i, &holder))
 			return true;
-		if (!remove_flow(i->copies, is_used ? &lessee : &lease))
+		if (!remove_flow(i->copies, is_used ? &holder : &port))
 			return false;
 	}
 	*result = add(i);

@@ -26,7 +26,7 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const s
 	struct lb_conn conn = {.word = entry ? lb_acquire(entry, word) : 0};
 	const int32_t idle = entry ? lb_conn_idle(conn.word, (uint32_t)(added->word >> 32)) : 0;
 	int32_t timeout, overdue;
-	uint32_t has_lease;
+	uint32_t is_masqueraded;
 
 	if (!entry || !conn.word)
 		return 0;
@@ -34,10 +34,10 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const s
 	if (conn.to_ports == lb_swap_ports(added->ports) && conn.to_addrs == lb_swap_addrs(added->addrs) && idle <= 0)
 		return 0; /* the new flow's own entry for replies */
 	index |= (uint32_t)lb_conn_is_half_open(conn.word) << LB_RANK_HALF_OPEN_BIT;
-	has_lease = lb_conn_has_lease(&conn);
-	__asm__ __volatile__("" : "+r"(has_lease)); /* one stack slot, not one for each field */
+	is_masqueraded = lb_conn_is_masqueraded(&conn);
+	__asm__ __volatile__("" : "+r"(is_masqueraded)); /* one stack slot, not one for each field */
 	timeout = lb_conn_timeout(env, conn.addrs, conn.word);
-	overdue = idle - lb_conn_yields_entry(conn.word, has_lease, timeout);
+	overdue = idle - lb_conn_yields_entry(conn.word, is_masqueraded, timeout);
 	if (overdue < 0)
 		return lb_conn_is_half_open(conn.word) ? (idle > 0 ? 2ULL : 1ULL) << 32 | index : 0;
 	/* These go first. */
@@ -112,7 +112,7 @@ lb_inline bool lb_conn_is_spent(const struct lb_conn *entry, uint64_t word, uint
 	if (!lb_conn_rests_port(word))
 		return true;
 	conn = lb_conn_copy(entry, word);
-	return !lb_conn_has_lease(&conn);
+	return !lb_conn_is_masqueraded(&conn);
 }
 
 /* Takes the place of a spent entry in l's home, and sets l->index. tags: those of its first group. */

@@ -95,7 +95,7 @@ lb_inline bool lb_conn_rests_port(uint64_t word)
 }
 
 /* Does the server see a source that is not the client's own, and that another client may get later? */
-lb_inline bool lb_conn_has_lease(const struct lb_conn *conn)
+lb_inline bool lb_conn_is_masqueraded(const struct lb_conn *conn)
 {
 	const uint64_t addrs = conn->addrs ^ conn->to_addrs;
 	const uint32_t ports = conn->ports ^ conn->to_ports;
@@ -163,17 +163,17 @@ lb_inline int32_t lb_conn_timeout(struct lb_env *env, uint64_t addrs, uint64_t w
 }
 
 /* After this long an entry gives way to a new flow that finds the table full. A UDP flow keeps its port (RFC 4787, REQ-5). */
-lb_inline int32_t lb_conn_yields_entry(uint64_t word, bool has_lease, int32_t timeout)
+lb_inline int32_t lb_conn_yields_entry(uint64_t word, bool is_masqueraded, int32_t timeout)
 {
 	int32_t ticks = timeout;
 
 	if (word & LB_CONN_BINDING)
 		ticks = word & LB_CONN_REPLY ? LB_TICKS_SETTLED : LB_TICKS_BINDING;
-	else if ((word & LB_CONN_UDP) && (word & LB_CONN_REPLY) && has_lease)
+	else if ((word & LB_CONN_UDP) && (word & LB_CONN_REPLY) && is_masqueraded)
 		ticks = lb_conn_is_replied(word) ? LB_TICKS_SETTLED : word & LB_CONN_ANSWERED ? timeout : LB_TICKS_UNANSWERED;
 	else if (word & LB_CONN_UDP)
 		ticks = LB_TICKS_UDP_ANSWER;
-	else if (has_lease && lb_conn_rests_port(word))
+	else if (is_masqueraded && lb_conn_rests_port(word))
 		ticks = timeout;
 	else if (!lb_conn_is_open(word))
 		ticks = LB_TICKS_SETTLED;

@@ -79,7 +79,7 @@ lb_cold int lb_direct_note_fragment(struct lb_env *env, struct lb_directed *d)
 	d->id_be = d->datagram.id_be;
 	if (d->flow.conn.word & LB_CONN_REPLY) {
 		d->id_be = lb_fragment_client(&d->flow.conn);
-	} else if (lb_conn_has_lease(&d->flow.conn)) {
+	} else if (lb_conn_is_masqueraded(&d->flow.conn)) {
 		d->id_be = lb_datagram_id(env, &d->flow.conn, 1);
 		if (!lb_direct_fragment_get(env, d, &fragment) && fragment.backend == d->flow.conn.ports &&
 		    lb_fragment_is_fresh(env, &fragment))

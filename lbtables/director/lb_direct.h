@@ -27,7 +27,8 @@ lb_inline uint32_t lb_tunnel_length(uint32_t forward)
 lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_state)
 {
 	const uint64_t word = d->flow.conn.word;
-	const bool keeps_port = (word & (LB_CONN_CLOSING | LB_CONN_ANSWERED)) == LB_CONN_RESET && lb_conn_has_lease(&d->flow.conn);
+	const bool keeps_port =
+	    (word & (LB_CONN_CLOSING | LB_CONN_ANSWERED)) == LB_CONN_RESET && lb_conn_is_masqueraded(&d->flow.conn);
 
 	if (word & LB_CONN_UDP)
 		return server_state > LB_SERVER_DRAIN;

@@ -103,27 +103,40 @@ lb_cold int lb_direct6_is_reply_for_holder(struct lb_env *env, struct lb_directe
 	return director && p6 && lb_is_unknown_reply_for_holder(env, d, lb_conn_name(director, p6->frontend), 1);
 }
 
+/* Sets lb_directed6.hash, and returns the names of the packet's addresses. Inlined, it would need too much of the caller's
+ * stack. */
+lb_cold uint64_t lb_direct6_name(struct lb_env *env, uint32_t sport_be, uint32_t dport_be, uint32_t proto)
+{
+	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_config *config = director ? lb_env_config(env) : (const struct lb_config *)0;
+	struct lb_directed6 *d6 = config ? LB_ENV_DIRECTED6(env) : (struct lb_directed6 *)0;
+	const struct lb_packet6 *p6 = d6 ? lb_packet6(env) : (const struct lb_packet6 *)0;
+
+	if (!director || !config || !d6 || !p6)
+		return 0;
+	d6->hash =
+	    lb_flow_hash6(config->key, p6->client_fold, p6->frontend_fold, (uint16_t)sport_be, (uint16_t)dport_be, (uint8_t)proto);
+	return (uint64_t)lb_conn_name(director, p6->frontend) << 32 | lb_conn_name(director, p6->client);
+}
+
 /* For an IPv6 frame. Returns enum lb_direct_action. addressed: as in lb_direct. */
 lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struct lb_frame *frame, bool addressed,
 			      struct lb_directed *d)
 {
 	const struct lb_director *director = lb_env_director(env);
-	const struct lb_config *config = lb_env_config(env);
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	const struct lb_packet6 *p6 = lb_packet6(env);
 	struct lb_ip p = {0};
 	int action;
 
-	if (!director || !config || !d6 || !p6 || !p6->valid || frame->data + LB_ETH_LEN > frame->end || (frame->data[0] & 1))
+	if (!director || !d6 || !p6 || !p6->valid || frame->data + LB_ETH_LEN > frame->end || (frame->data[0] & 1))
 		return LB_DIRECT_SKIP;
 	if (p6->proto == LB_PROTO_ICMP6 && p6->header == LB_IP6_LEN && addressed && lb_tunnel6_error(env, hook, d, true))
 		return lb_direct_drop(d, LB_REASON_SERVER_PATH_MTU);
 	if (!lb_direct6_parse(env, frame, LB_ETH_LEN, true, &p))
 		return LB_DIRECT_SKIP;
 	lb_direct6_measure(env, d6, frame, &p);
-	d6->hash = lb_packet_hash(env, config, &p);
-	p.saddr_be = lb_conn_name(director, p6->client);
-	p.daddr_be = lb_conn_name(director, p6->frontend);
+	p.addrs = lb_direct6_name(env, p.sport_be, p.dport_be, p.proto);
 	action = addressed ? lb_direct6_reply(env, director, d, &p) : LB_DIRECT_SKIP;
 	if (action != LB_DIRECT_SKIP)
 		return lb_direct6_found(env, d, &p, action);

@@ -31,7 +31,7 @@ lb_inline uint64_t lb_direct6_write_id(const struct lb_packet6 *p6, const struct
 	uint8_t *id = p->ip + lb_bounded(p6->header - 4U, LB_HEADER6_MAX);
 	const uint32_t id_be = p6->fragment_id_be ^ (uint32_t)d->flow.hash;
 
-	if (!p6->fragment_be || (d->flow.conn.word & LB_CONN_REPLY) || !lb_conn_has_lease(&d->flow.conn) || id + 4 > end)
+	if (!p6->fragment_be || (d->flow.conn.word & LB_CONN_REPLY) || !lb_conn_is_masqueraded(&d->flow.conn) || id + 4 > end)
 		return 0;
 	lb_store32(id, id_be);
 	return lb_diff32(p6->fragment_id_be, id_be);

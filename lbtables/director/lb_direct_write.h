@@ -128,7 +128,7 @@ lb_inline void lb_direct_forward_fast(struct lb_env *env, const struct lb_ip *p,
 	lb_direct_write(p, d, hop, v);
 	/* A whole request that a router may fragment gets an ID of the shared source's. GSO counts on from it. */
 	if (!reply && !(d->flow.conn.word & (LB_CONN_ONE_WAY | LB_CONN_LOCAL)) && !lb_load16(p->ip + LB_IP_FRAGMENT) &&
-	    p->total > LB_IP_UNCUT_MAX && lb_conn_has_lease(&d->flow.conn)) {
+	    p->total > LB_IP_UNCUT_MAX && lb_conn_is_masqueraded(&d->flow.conn)) {
 		const uint16_t id_be =
 		    lb_datagram_id(env, &d->flow.conn, LB_ENV_SEGMENT(env) ? p->total / LB_ENV_SEGMENT(env) + 1U : 1U);
 

@@ -41,7 +41,7 @@ lb_inline bool lb_node_port_is_in_doubt(uint64_t word, uint32_t tcp_flags)
 /* No socket has an announced source, or a client's address. */
 lb_inline bool lb_node_port_may_be_bound(struct lb_env *env, const struct lb_conn *reply)
 {
-	if (!LB_SEES_SOCKETS || (reply->word & LB_CONN_LOCAL) || !lb_conn_has_lease(reply))
+	if (!LB_SEES_SOCKETS || (reply->word & LB_CONN_LOCAL) || !lb_conn_is_masqueraded(reply))
 		return false;
 	return lb_is_machines_address(lb_env_state(env), (uint32_t)(reply->addrs >> 32));
 }

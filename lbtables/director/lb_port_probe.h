@@ -84,6 +84,8 @@ lb_cold int lb_probe_leases(struct lb_env *env, struct lb_directed *d, uint32_t 
 	lb_fetch(&bucket->way[0].word);
 	lb_fetch(&bucket->way[LB_LEASE_WAYS / 2].word);
 	lb_conn_fetch(env, director, d->flow.hash);
+	if (probe < LB_PROBES_A_STEP) /* the drawn port is probably free */
+		lb_conn_fetch(env, director, lb_conn_hash(director, &reply));
 	/* The drawn port's cache line comes first. */
 	LB_NO_UNROLL
 	for (step = 0; step < LB_LEASE_WAYS; step++) {

@@ -13,7 +13,7 @@ lb_inline bool lb_track_closes(const struct lb_conn *flow, uint32_t tcp_flags, u
 		return false;
 	if ((tcp_flags & (LB_TCP_SYN | LB_TCP_RST)) || (options & LB_POOL_RESTS_PORTS))
 		return false;
-	return (flow->word & LB_CONN_ANSWERED) && lb_conn_has_lease(flow);
+	return (flow->word & LB_CONN_ANSWERED) && lb_conn_is_masqueraded(flow);
 }
 
 /* May lb_track drop or edit this segment of a translated connection? It is not lb_is_plainly_open. */
@@ -29,30 +29,14 @@ lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, u
 		return !(word & LB_CONN_REPLY) &&
 		       ((tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)) || (word & LB_CONN_FINS) == LB_CONN_FINS);
 	}
-	if ((word & LB_CONN_ANSWERED) || !lb_conn_has_lease(flow))
+	if ((word & LB_CONN_ANSWERED) || !lb_conn_is_masqueraded(flow))
 		return false;
 	if (word & LB_CONN_REPLY)
 		return !(tcp_flags & (LB_TCP_SYN | LB_TCP_RST));
 	return (tcp_flags & LB_TCP_SYN) && !(options & LB_POOL_RESTS_PORTS);
 }
 
-lb_cold int lb_track_is_needed(struct lb_env *env, const struct lb_conn *flow, uint32_t tcp_flags)
-{
-	uint32_t options;
-
-	if (!env || !flow || (flow->word & LB_CONN_LOCAL))
-		return 0;
-	options = lb_conn_options(env, flow->word);
-	return lb_track_closes(flow, tcp_flags, options) || lb_track_judges(flow, tcp_flags, options);
-}
-
-/* For lb_direct_follow, whose caller has no stack to spare. */
-lb_cold int lb_track_time_alone(struct lb_env *env, const struct lb_directed *d)
-{
-	return env && d && lb_note_is_alone(env, &d->flow, d->now) && lb_note_time(env, &d->flow, d->now, 0);
-}
-
-/* Likewise. 1: lb_track_datagram goes on with this UDP reply or ICMP error. */
+/* 1: lb_track_datagram goes on with this UDP reply or ICMP error. */
 lb_cold int lb_track_needs_socket(struct lb_env *env, struct lb_directed *d, uint32_t is_answer)
 {
 	if (!env || !d || !lb_node_port_may_be_bound(env, &d->flow.conn))
@@ -111,13 +95,44 @@ lb_inline bool lb_track_ends_silence(uint64_t word, uint32_t now)
 	       lb_conn_idle(word, now) >= LB_TICKS_SETTLED;
 }
 
+enum lb_track_need { LB_NEEDS_NOTHING, LB_NEEDS_NOTE, LB_NEEDS_TRACK };
+
 /*
- * Returns onward, or LB_DIRECT_TRACK, or for a request LB_DIRECT_SKIP if its flow has ended. Most packets change neither
- * state nor tick. A connection that is not open may lose its port within a tick, so each of its packets looks for the other entry.
+ * For a packet of d->flow, with d->state. Most change neither state nor tick. A connection that is not open may lose its port
+ * within a tick, so each of its packets looks for the other entry.
  */
+lb_cold int lb_track_need_of(struct lb_env *env, const struct lb_directed *d, uint32_t tcp_flags)
+{
+	uint64_t word;
+
+	if (!env || !d)
+		return LB_NEEDS_NOTHING;
+	word = d->flow.conn.word;
+	if (word & LB_CONN_REPLY ? lb_track_ends_silence(word, d->now) : lb_direct_may_be_stale(env, d))
+		return LB_NEEDS_TRACK;
+	if (!lb_is_plainly_open(word, tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
+		const uint32_t options = lb_conn_options(env, word);
+
+		if (word & LB_CONN_LOCAL)
+			return LB_NEEDS_NOTE;
+		if (lb_track_closes(&d->flow.conn, tcp_flags, options) || lb_track_judges(&d->flow.conn, tcp_flags, options))
+			return LB_NEEDS_TRACK;
+		return LB_NEEDS_NOTE;
+	}
+	if (lb_conn_with_state(word, d->state) != word)
+		return LB_NEEDS_NOTE;
+	if (lb_conn_idle(word, d->now) <= 0)
+		return LB_NEEDS_NOTHING;
+	if (lb_note_is_alone(env, &d->flow, d->now) && lb_note_time(env, &d->flow, d->now, 0))
+		return LB_NEEDS_NOTHING;
+	return LB_NEEDS_NOTE;
+}
+
+/* Returns onward, or LB_DIRECT_TRACK, or for a request LB_DIRECT_SKIP if its flow has ended. */
 lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, int onward)
 {
 	const uint64_t word = d->flow.conn.word;
+	int need;
 
 	if (p->icmp && onward == LB_DIRECT_TO_CLIENT && (word & LB_CONN_UDP) && lb_is_unreachable(p))
 		lb_direct_note_refusal(env, d);
@@ -130,19 +145,11 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 	d->state = lb_direct_state(p->tcp_flags, word);
 	if (onward == LB_DIRECT_TO_CLIENT && !(word & (LB_CONN_UDP | LB_CONN_LOCAL)) && lb_direct_is_cut_off(env, word))
 		return lb_direct_reset(d);
-	if (onward == LB_DIRECT_TO_SERVER ? lb_direct_may_be_stale(env, d) : lb_track_ends_silence(word, d->now)) {
-		lb_segment_locate(&d->segment, p);
+	lb_segment_locate(&d->segment, p);
+	need = lb_track_need_of(env, d, p->tcp_flags);
+	if (need == LB_NEEDS_TRACK)
 		return LB_DIRECT_TRACK;
-	}
-	if (!lb_is_plainly_open(word, p->tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
-		lb_segment_locate(&d->segment, p);
-		if (lb_track_is_needed(env, &d->flow.conn, p->tcp_flags))
-			return LB_DIRECT_TRACK;
-	} else if (lb_conn_with_state(word, d->state) == word) {
-		if (lb_conn_idle(word, d->now) <= 0 || lb_track_time_alone(env, d))
-			return onward;
-	}
-	if (lb_direct_note(env, d, 0))
+	if (need == LB_NEEDS_NOTHING || lb_direct_note(env, d, 0))
 		return onward;
 	return onward == LB_DIRECT_TO_CLIENT ? lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE) : LB_DIRECT_SKIP;
 }
@@ -164,7 +171,7 @@ lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 {
 	const uint32_t options =
-	    lb_conn_options(env, d->flow.conn.word) | (lb_conn_has_lease(&d->flow.conn) ? 0 : LB_POOL_RESTS_PORTS);
+	    lb_conn_options(env, d->flow.conn.word) | (lb_conn_is_masqueraded(&d->flow.conn) ? 0 : LB_POOL_RESTS_PORTS);
 	const uint32_t flags = d->segment.tcp[LB_TCP_FLAGS];
 	int action = lb_direct_onward(d);
 

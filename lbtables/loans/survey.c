@@ -36,7 +36,7 @@ static bool needs_mark(const struct loans *l, struct lb_env *env, const struct e
 {
 	const int32_t idle = lb_conn_idle(flow->conn.word, (uint32_t)(l->copies->now_ns >> LB_TICK_SHIFT));
 
-	if (!(l->sources & source_bit) || port < LB_SOURCE_PORT_FIRST || !lb_conn_has_lease(&flow->conn))
+	if (!(l->sources & source_bit) || port < LB_SOURCE_PORT_FIRST || !lb_conn_is_masqueraded(&flow->conn))
 		return false;
 	if (l->own.head.held & source_bit) /* at any moment a packet may make the flow outlive its copies */
 		return !lb_range_has(own_share(env, flow), port);
