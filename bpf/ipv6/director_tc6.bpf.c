@@ -201,20 +201,24 @@ lb_global int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 	}
 }
 
+/* By fl_cpu.directed.fib. Inlined, it would need too much of the caller's stack. */
+lb_global int fl_direct6_send(void)
+{
+	return fl_redirect_by(&FL_CPU(directed)->fib);
+}
+
 /* As fl_direct_fast_skb, for an IPv6 frame with the node's MAC. */
 lb_global int fl_direct6_fast_skb(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 	const struct lb_frame frame = fl_skb_pulled(skb);
-	struct bpf_redir_neigh next = {.nh_family = FL_AF_INET6};
+	struct bpf_fib_lookup *next = &FL_CPU(directed)->fib;
 	struct lb_env env = {.segment = skb->gso_size};
 	struct lb_directed6 *d6 = FL_CPU(directed6);
 	const struct lb_server *server;
-	const struct lb_addr6 *gateway;
 	struct lb_verdict v = {0};
 	struct lb_directed d;
-	uint32_t ifindex;
 	int action;
 
 	if (!config || !director || (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_OUTGOING)) || config->sample_mask)
@@ -227,23 +231,23 @@ lb_global int fl_direct6_fast_skb(struct __sk_buff *skb)
 
 		if (!route || (lb_read_once(&server->hop) & LB_HOP_ASKS))
 			return FL_SKB_UNDECIDED;
-		ifindex = server->ifindex;
-		gateway = &route->gateway;
+		next->ifindex = server->ifindex;
+		lb_addr6_store((uint8_t *)next->ipv6_dst, route->gateway);
 	} else if (action == LB_DIRECT_TO_CLIENT) {
 		const uint32_t length = lb_longest(env.segment, &frame) - LB_ETH_LEN;
 		const struct fl_route6 *route = fl_route6_of(skb, &d6->from, &d6->to, d.flow.conn.to_ports, length);
 
 		if (!route)
 			return FL_SKB_UNDECIDED;
-		ifindex = route->ifindex;
-		gateway = &route->gateway;
+		next->ifindex = route->ifindex;
+		lb_addr6_store((uint8_t *)next->ipv6_dst, route->gateway);
 	} else {
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : FL_SKB_UNDECIDED;
 	}
-	__builtin_memcpy(next.ipv6_nh, gateway, sizeof(next.ipv6_nh));
+	next->family = FL_AF_INET6;
 	bpf_csum_update(skb, lb_direct6_forward_fast(&env, frame.data, &d, d6, &v));
 	fl_skb_checksum(skb, &v);
-	return (int)bpf_redirect_neigh(ifindex, &next, sizeof(next), 0);
+	return fl_direct6_send();
 }
 
 /* An action of tc, or FL_NOT_DIRECTED. */
