@@ -72,6 +72,16 @@ lb_global int fl_route_learn(LB_ENV_HOOK *ctx, uint64_t addrs, uint32_t ports, u
 	return fl_route_keep(fl_own_index(addrs), addrs, fl_own_longest(director, length));
 }
 
+/* The verifier must see the test on the whole register, and before the compiler computes an address from it. */
+static __always_inline bool fl_is_below(uint64_t *index, uint64_t count)
+{
+	barrier_var(*index);
+	if (*index >= count)
+		return false;
+	barrier_var(*index);
+	return true;
+}
+
 static __always_inline bool fl_route_serves(const struct fl_route *route, uint64_t addrs, uint32_t length)
 {
 	return route->addrs == addrs && route->jiffies == bpf_jiffies64() && length <= route->longest;
@@ -96,8 +106,9 @@ static __always_inline const struct fl_route *fl_route_of(LB_ENV_HOOK *ctx, cons
 	if (fl_route_serves(route, addrs, length))
 		return route;
 	index = (uint8_t)fl_route_learn(ctx, addrs, flow->to_ports, length);
-	barrier_var(index); /* the verifier must see the test on the register that is used */
-	return index < FL_ROUTES ? &routes[index] : (const struct fl_route *)0;
+	if (!fl_is_below(&index, FL_ROUTES))
+		return (const struct fl_route *)0;
+	return &routes[index];
 }
 
 #ifdef FL_DIRECTOR6
@@ -186,8 +197,9 @@ static __always_inline const struct fl_route6 *fl_route6_of(LB_ENV_HOOK *ctx, co
 	if (lb_addr6_equal(route->to, *to) && fl_route6_serves(route, from, length) && route->protocol == fl_frame_protocol(ctx))
 		return route;
 	index = (uint8_t)fl_route6_learn(ctx, from, to, ports, length);
-	barrier_var(index);
-	return index < FL_ROUTES6 ? &routes[index] : (const struct fl_route6 *)0;
+	if (!fl_is_below(&index, FL_ROUTES6))
+		return (const struct fl_route6 *)0;
+	return &routes[index];
 }
 #endif
 #endif
