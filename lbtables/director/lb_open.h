@@ -283,8 +283,11 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (port == LB_PROBE_FULL)
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
-	if (lb_conn_insert(env, &d->flow) != LB_CLAIMED)
-		return lb_open_give_up(env, d);
+	if (lb_conn_insert(env, &d->flow) != LB_CLAIMED) {
+		if (!lb_conn_passes_no_reply(d->flow.conn.word))
+			return lb_open_give_up(env, d);
+		d->flow.index = UINT32_MAX; /* the entry would only have kept its next datagram at this server */
+	}
 	if (lb_open_adopts(d))
 		lb_env_count(env, LB_REASON_SERVER_ADOPTED);
 	lb_open_count(env, d);

@@ -217,12 +217,24 @@ static void datagrams_without_replies_hold_no_port(void **state)
 	assert_int_equal(bed_reply(bed, &o, 0).action, LB_DIRECT_TO_CLIENT);
 }
 
+static void datagrams_without_replies_need_no_room(void **state)
+{
+	(void)state;
+	bed_close(bed);
+	bed = bed_open(2048, seed);
+	service.options.flags = LB_POOL_NO_REPLY;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+	for (uint32_t i = 0; i < 100000; i++)
+		assert_int_equal(bed_request(bed, client(i), 0).action, LB_DIRECT_TO_SERVER);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    CASE(no_new_connection_fails),
 	    CASE(ignored_data_ends_a_connection_after_five_minutes),
 	    CASE(datagrams_without_replies_hold_no_port),
+	    CASE(datagrams_without_replies_need_no_room),
 	};
 
 	seed = bed_seed();
