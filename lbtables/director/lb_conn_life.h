@@ -117,6 +117,12 @@ lb_inline uint32_t lb_conn_options(struct lb_env *env, uint64_t word)
 	return pool ? LB_PEEK(pool->options) : 0;
 }
 
+/* Was the flow opened with udp_no_reply, which its service no longer has? */
+lb_inline bool lb_conn_outlives_no_reply(struct lb_env *env, uint64_t word)
+{
+	return lb_conn_passes_no_reply(word) && (lb_conn_options(env, word) & LB_POOL_NO_REPLY) != LB_POOL_NO_REPLY;
+}
+
 /* A handshake's record lasts as long as a SYN cookie. The others are those of earlier releases (leases.c). */
 lb_inline int32_t lb_record_timeout(uint64_t word)
 {
@@ -173,8 +179,6 @@ lb_inline int32_t lb_conn_yields_entry(uint64_t word, bool is_masqueraded, int32
 		ticks = lb_conn_is_replied(word) ? LB_TICKS_SETTLED : word & LB_CONN_ANSWERED ? timeout : LB_TICKS_UNANSWERED;
 	else if (word & LB_CONN_UDP)
 		ticks = LB_TICKS_UDP_ANSWER;
-	else if (is_masqueraded && lb_conn_rests_port(word))
-		ticks = timeout;
 	else if (!lb_conn_is_open(word))
 		ticks = LB_TICKS_SETTLED;
 	else if (word & LB_CONN_ONE_WAY) /* forged packets can establish these */

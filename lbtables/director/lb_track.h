@@ -110,6 +110,8 @@ lb_cold int lb_track_need_of(struct lb_env *env, const struct lb_directed *d, ui
 	word = d->flow.conn.word;
 	if (word & LB_CONN_REPLY ? lb_track_ends_silence(word, d->now) : lb_direct_may_be_stale(env, d))
 		return LB_NEEDS_TRACK;
+	if (lb_conn_outlives_no_reply(env, word))
+		return LB_NEEDS_TRACK;
 	if (!lb_is_plainly_open(word, tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
 		const uint32_t options = lb_conn_options(env, word);
 
@@ -221,6 +223,10 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 
 	if (!env || !d)
 		return LB_DIRECT_DROP;
+	if (lb_conn_passes_no_reply(d->flow.conn.word)) { /* but its service does */
+		lb_conn_remove(env, d->flow.index, d->flow.conn.word);
+		return LB_DIRECT_OPEN;
+	}
 	if (d->flow.conn.word & LB_CONN_UDP)
 		return lb_track_datagram(env, hook, d);
 	if (lb_direct_may_be_stale(env, d) && lb_open_awaits_copy(env, d))

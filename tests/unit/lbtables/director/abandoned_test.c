@@ -212,7 +212,6 @@ static void datagrams_without_replies_hold_no_port(void **state)
 	bed_request(bed, client(0), 0);
 	service.options = other.options;
 	apply();
-	pass(1);
 	o = bed_request(bed, client(0), 0);
 	assert_int_equal(bed_reply(bed, &o, 0).action, LB_DIRECT_TO_CLIENT);
 }
