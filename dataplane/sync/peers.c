@@ -433,7 +433,7 @@ static void send_copies(struct sync_peers *all, struct sync_peer *p)
 static void sum_up(struct sync_peers *all)
 {
 	struct lb_director *director = all->copies.tables->director.director;
-	uint16_t awaits = LB_AWAITS_NOTHING;
+	uint8_t awaits = LB_AWAITS_NOTHING;
 	bool is_patient = false, is_copying = false;
 
 	FOR_EACH_PEER (all, p) {

@@ -21,6 +21,14 @@ struct lb_env {
 };
 #define LB_ENV_DIRECTOR(env) ((env)->tables)
 #include "lbtables/director/lb_director_env_tables.h"
+
+/* Only packets are counted. */
+lb_inline void lb_env_count(struct lb_env *env, uint32_t reason)
+{
+	(void)env;
+	(void)reason;
+}
+
 /* after the accessors */
 #include "lbtables/director/lb_conn_insert.h"
 

@@ -85,11 +85,11 @@ lb_cold uint32_t lb_lease_close(struct lb_env *env, const struct lb_directed *d)
 		return 0;
 	word = lb_acquire(lease, word);
 	/* No other port may get the place while this one writes its numbers. */
-	if (word >> LB_LEASE_PAGE_SHIFT != page || lb_lease_idle(word, d->now) >= LB_TICKS_REST - LB_TICKS_SETTLED) {
+	if (word >> LB_LEASE_PAGE_SHIFT != page || lb_lease_idle(word, d->now) >= lb_lease_holds_for(word) - LB_TICKS_SETTLED) {
 		const bool is_own = word >> LB_LEASE_PAGE_SHIFT == page;
 		const uint64_t renewed = lb_lease_word(page, d->now, is_own ? word & LB_LEASE_FLAGS : LB_LEASE_TAKEN);
 
-		if (!is_own && lb_lease_is_live(word, d->now))
+		if (!is_own && !lb_lease_gives_way(word, d->now))
 			return 0;
 		if (__sync_val_compare_and_swap(&lease->word, word, renewed) != word)
 			return 0;

@@ -3,11 +3,12 @@
 #define FL_LBTABLES_DIRECTOR_LB_CONN_INSERT_H
 /* Adds an entry to the flow table (lb_conn.h), in a free place or in that of an entry that gives way. */
 #include "lbtables/director/lb_conn.h"
+#include "lbtables/lb_reason.h"
 
 /* With so many half-open flows among a key's 16 entries there is a SYN flood, and the oldest of them gives way at any age. */
 enum { LB_CONN_FLOODED = 6 };
 /* In a rank. A half-open flow that is not ready has no more than LB_TICKS_SETTLED above them. */
-enum { LB_RANK_HALF_OPEN_BIT = 31, LB_RANK_INDEX = INT32_MAX };
+enum { LB_RANK_HALF_OPEN_BIT = 31, LB_RANK_INDEX = INT32_MAX, LB_RANK_LAST_RESORT = LB_TICKS_SETTLED + 1 };
 
 /* For a choice that a compare-and-swap of the word will confirm. */
 lb_inline struct lb_conn lb_conn_copy(const struct lb_conn *entry, uint64_t word)
@@ -40,6 +41,9 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const s
 	overdue = idle - lb_conn_yields_entry(conn.word, is_masqueraded, timeout);
 	if (overdue < 0)
 		return lb_conn_is_half_open(conn.word) ? (idle > 0 ? 2ULL : 1ULL) << 32 | index : 0;
+	/* To forget a TIME-WAIT may delay a later connection, but to keep it would drop this one. */
+	if (is_masqueraded && lb_conn_rests_port(conn.word) && idle < timeout)
+		return (uint64_t)LB_RANK_LAST_RESORT << 32 | index;
 	/* These go first. */
 	if (lb_conn_is_half_open(conn.word) || (conn.word & LB_CONN_RECORD) == LB_CONN_RECORD || (conn.word & LB_CONN_FINISHED) ||
 	    (conn.word & (LB_CONN_FINS | LB_CONN_REPLY)) == LB_CONN_FINS)
@@ -48,7 +52,7 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const s
 		overdue = 1 << 30;
 	else if (idle >= LB_TICKS_REST && lb_conn_lingers(conn.word))
 		overdue += 1 << 29;
-	return ((uint64_t)overdue + 1 + LB_TICKS_SETTLED) << 32 | index;
+	return ((uint64_t)overdue + 1 + LB_RANK_LAST_RESORT) << 32 | index;
 }
 
 /* The greater one, without a branch for the verifier to follow. */
@@ -90,6 +94,8 @@ lb_cold int lb_conn_evict(struct lb_env *env, const struct lb_lookup *l)
 	if (lb_conn_idle(word, (uint32_t)(l->conn.word >> 32)) < LB_TICKS_SETTLED &&
 	    (count < LB_CONN_FLOODED || !lb_conn_is_half_open(word)))
 		return false;
+	if (best >> 32 == LB_RANK_LAST_RESORT)
+		lb_env_count(env, LB_REASON_FLOW_EVICTED);
 	return lb_conn_remove(env, best & LB_RANK_INDEX, word);
 }
 

@@ -6,8 +6,8 @@
  * table.
  *
  * A port's lease has one place, beside those of the neighbouring ports towards the same server. A SYN thus judges eight ports by
- * one read. No lease gives way before it has expired, LB_TICKS_REST after its last change. A connection whose place another lease
- * has goes without, and its reply's entry then stays for that time (lb_conn_rests_port).
+ * one read. No lease with a close gives way before it has expired, LB_TICKS_REST after its last change. A connection whose place
+ * another lease has goes without, and its reply's entry then stays for that time (lb_conn_rests_port).
  *
  *   a SYN takes the port --> TAKEN --> each FIN: its end --> each FIN is acknowledged --> no longer TAKEN: any SYN that it accepts
  *
@@ -54,6 +54,18 @@ lb_inline int32_t lb_lease_idle(uint64_t word, uint32_t now)
 lb_inline bool lb_lease_is_live(uint64_t word, uint32_t now)
 {
 	return word && lb_lease_idle(word, now) < LB_TICKS_REST;
+}
+
+/* For how many ticks no other port can get the lease's place. One without a close may be a forged SYN's, or a reset
+ * connection's. */
+lb_inline int32_t lb_lease_holds_for(uint64_t word)
+{
+	return word & (LB_LEASE_CLIENT_ENDED | LB_LEASE_SERVER_ENDED) ? LB_TICKS_REST : 2 * LB_TICKS_SETTLED;
+}
+
+lb_inline bool lb_lease_gives_way(uint64_t word, uint32_t now)
+{
+	return !word || lb_lease_idle(word, now) >= lb_lease_holds_for(word);
 }
 
 /* Would Linux's TIME-WAIT refuse the SYN for its timestamp (RFC 7323 section 5)? */

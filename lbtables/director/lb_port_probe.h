@@ -7,7 +7,8 @@
  *
  *   from probe   it takes a port
  *    0           that has no TIME-WAIT
- *    8           whose TIME-WAIT accepts the SYN, after half a minute's rest, which a firewall may demand
+ *    8           whose TIME-WAIT accepts the SYN, after half a minute's rest, which a firewall may demand,
+ *                or whose place has a lease that has seen no close for seconds
  *   16           the same after a tick: Linux drops a SYN that arrives while close() still holds the old socket's lock
  *   24           the same at once
  *   28           whose connection has not finished, if lb_source_port.h finds that it has ended
@@ -37,10 +38,15 @@ lb_inline int32_t lb_probe_rest(uint32_t probe)
 	return probe < 3 * LB_PROBES_A_STEP ? 1 : -LB_TICKS_SETTLED;
 }
 
+lb_inline bool lb_probe_has_numbers(uint64_t page, uint64_t word)
+{
+	return word >> LB_LEASE_PAGE_SHIFT == page && (word & LB_LEASE_NUMBERED);
+}
+
 /* The word with which a SYN takes a lease. */
 lb_inline uint64_t lb_probe_taken(uint64_t page, uint32_t now, uint64_t old)
 {
-	if (!lb_lease_is_live(old, now) || !(old & LB_LEASE_NUMBERED))
+	if (!lb_lease_is_live(old, now) || !lb_probe_has_numbers(page, old))
 		return lb_lease_word(page, now, LB_LEASE_TAKEN);
 	return lb_lease_word(page, now, LB_LEASE_TAKEN | LB_LEASE_INHERITED | (old & LB_LEASE_STAMPED));
 }
@@ -106,11 +112,15 @@ lb_cold int lb_probe_leases(struct lb_env *env, struct lb_directed *d, uint32_t 
 		step = 0;
 		lease = &bucket->way[lb_lease_place(&reply) % LB_LEASE_WAYS];
 		word = lb_acquire(lease, word);
-		if (word >> LB_LEASE_PAGE_SHIFT != page)
-			return probe >= LB_PROBE_ANY;
-		if (probe < LB_PROBE_UNFINISHED)
+		if (probe < LB_PROBES_A_STEP)
 			return 0;
-		if ((word & LB_LEASE_NUMBERED) && !lb_probe_is_accepted(lease, word, d, seq, probe))
+		if (!lb_lease_gives_way(word, d->now)) {
+			if (word >> LB_LEASE_PAGE_SHIFT != page)
+				return probe >= LB_PROBE_ANY;
+			if (probe < LB_PROBE_UNFINISHED)
+				return 0;
+		}
+		if (lb_probe_has_numbers(page, word) && !lb_probe_is_accepted(lease, word, d, seq, probe))
 			return 0;
 	}
 	d->flow.conn.to_ports ^= (uint32_t)step << 8;

@@ -121,6 +121,47 @@ static void small_table_refuses_and_drops_no_syn(void **state)
 	}
 }
 
+/* Of four clients, one resets its connection and one never answers. Neither leaves a TIME-WAIT. */
+static void resets_and_forged_syns_leave_room_for_time_waits(void **state)
+{
+	enum { RATE = 1000 }; /* for the default number of leases, that is 128,000 */
+
+	(void)state;
+	begin(4096, 2 + bed_below(&seed, 19));
+	for (uint32_t i = 0; i < RATE * 100; i++) {
+		struct dialogue c = i % 4 ? open_one() : dialogue_new(clients++, &seed);
+
+		if (i % 4 == 0) {
+			dialogue_send(&c, CLIENT, TCP_SYN, 0);
+			wait_of(&c)->since_ns = 0;
+		} else if (i % 4 == 1) {
+			dialogue_send(&c, CLIENT, TCP_RST, 0);
+		} else {
+			close_one(&c);
+		}
+		dialogue_pace(RATE);
+	}
+}
+
+/* The leases are too few even for the narrowest windows. */
+static void closed_connections_keep_no_new_one_out(void **state)
+{
+	enum { RATE = 250 };
+
+	(void)state;
+	begin(512, SERVERS_MAX);
+	for (uint32_t i = 0; i < RATE * 150; i++) {
+		struct dialogue c = dialogue_open(clients++, &seed);
+
+		if (i % 4)
+			dialogue_close(&c, SERVER);
+		else
+			dialogue_send(&c, CLIENT, TCP_RST, 0);
+		dialogue_pace(RATE);
+	}
+	assert_true(bed->env.reasons.packets[LB_REASON_FLOW_EVICTED] > 0);
+}
+
 /* A firewall may refuse a port for half a minute. At the second rate a minute needs all ports, and chance would give it half. */
 static void ports_rest_as_long_as_their_number_allows(void **state)
 {
@@ -213,6 +254,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    CASE(small_table_refuses_and_drops_no_syn),
+	    CASE(resets_and_forged_syns_leave_room_for_time_waits),
+	    CASE(closed_connections_keep_no_new_one_out),
 	    CASE(ports_rest_as_long_as_their_number_allows),
 	    CASE(ports_cannot_be_guessed),
 	    CASE(close_of_an_earlier_release_becomes_a_lease),
