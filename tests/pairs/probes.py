@@ -15,6 +15,7 @@ SAMPLE = 100
 LIMIT = 3
 GUE_PORT = 6081
 TICK_S = 1.1  # of the flow table's clock
+CLIENT_PORT = 20000  # below those that the kernel chooses
 
 
 # -- who is answered -----------------------------------------------------------------------------
@@ -274,31 +275,32 @@ async def tunnel_has_the_port(service):
 
 
 # -- fullnat's source ports ----------------------------------------------------------------------
-async def _gets_port_of(service, earlier, udp=False):
-    """A new client aims at an earlier flow's source port: the node's first choice is the client's port plus an offset."""
-    middle = 33000
-    while True:
-        client = service.new_client()
-        trial = await service.ask(client=client, client_port=middle, udp=udp)
-        aimed = middle + earlier.source_port - trial.source_port
-        if aimed != middle and 0 < aimed < 1 << 16:
-            answer = await service.ask(client=client, client_port=aimed, udp=udp)
-            return answer.source_port == earlier.source_port
+async def _source_ports(service, clients, client_ports, udp=False):
+    """Of a short flow from each port of each client."""
+    return [(await service.ask(client=client, client_port=port, udp=udp)).source_port
+            for port in client_ports for client in clients]
 
 
 async def closed_ports_rest(service):
-    """Without the key, every other SYN has a number that the server's TIME-WAIT accepts."""
-    closed = [await service.ask() for _ in range(STREAK)]
+    """
+    A port that rests is still its client's, who gets it again. Without the key it is nobody's, and the node prefers one without a
+    TIME-WAIT. Only scarce ports would go to another client; tests/nightly/server_scenes/ports.py has that.
+    """
+    clients = [service.new_client() for _ in range(STREAK)]
+    closed = await _source_ports(service, clients, [CLIENT_PORT])
     await asyncio.sleep(2 * TICK_S)
-    for earlier in closed:
-        if await _gets_port_of(service, earlier):
-            return False
-    return True
+    return await _source_ports(service, clients, [CLIENT_PORT]) == closed
 
 
 async def answered_port_is_reused(service):
-    earlier = await service.ask(udp=True)
-    return await service.eventually(lambda: _gets_port_of(service, earlier, udp=True))
+    """Nobody can aim at a port. But two draws of 1,000 from 64,512 have 15 in common, and none once in 5 million runs."""
+    async def draw():
+        clients = [service.new_client() for _ in range(10)]
+        return set(await _source_ports(service, clients, range(CLIENT_PORT, CLIENT_PORT + 100), udp=True))
+
+    answered = await draw()
+    await asyncio.sleep(5 * TICK_S)  # while ports are plentiful, an answered one lapses after that
+    return bool(answered & await draw())
 
 
 # -- which node acts -----------------------------------------------------------------------------
