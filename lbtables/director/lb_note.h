@@ -115,11 +115,13 @@ lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d, uint32_t s
 			return lb_note_orphan(env, d);
 		if (!lb_conn_is_mate(env, &d->flow.conn, &d->other.conn))
 			return lb_note_orphan(env, d);
+		__asm__ __volatile__("" : "+r"(d)); /* one register, not a stack slot for each field */
 		if (shown & LB_NOTE_CLOSE)
 			d->state |= lb_lease_close(env, d);
 		if (!lb_note_awaits_client(env, d, shown) && !lb_conn_touch_inline(env, &d->other, d->now, d->state))
 			return lb_note_orphan(env, d);
 	}
+	word = lb_read_once(&d->flow.conn.word); /* again, which saves a stack slot */
 	if ((word & LB_CONN_BOUND) && lb_conn_idle(word, d->now) > 0) {
 		const uint64_t client_be = word & LB_CONN_REPLY ? d->flow.conn.to_addrs >> 32 : d->flow.conn.addrs;
 
