@@ -14,7 +14,7 @@ from lab.servers import HTTP, LINES, Farm, service
 
 SERVICES, BACKENDS = 10, 10
 MIB_MAX, MIB_PER_CPU = 8, 0.2  # docs/limits.md
-FIRST_ENTRIES = 65536  # a connection takes two, and a third when it closes
+FIRST_ENTRIES = 65536  # a connection takes two
 WAIT_S = 60
 
 
@@ -54,7 +54,7 @@ class GrowthTest(unittest.TestCase):
         with Connections(client, LINES) as connections:
             connections.open([host.ip], 200)
             # A closed connection keeps its two entries for a minute while the table has room.
-            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 12, ports=(2000, 9999)).errors, {})
+            self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 12).errors, {})
             wait_for(lambda: connections.open([host.ip], 2) and entries(host, "fl_conns") > FIRST_ENTRIES, WAIT_S, "the table grows")
             wait_for(lambda: "other" not in host.run("ls /sys/fs/bpf/fairlead").stdout, WAIT_S, "the old tables are gone")
             for ports in (10000, 31999), (2000, 9999), (61000, 65535):  # the client's other sockets have those in between
