@@ -20,8 +20,9 @@ struct lb_port_range {
 
 /* What the next daemon must know. */
 struct lb_loan_memory {
-	uint64_t targets;  /* as last stated */
-	uint64_t has_lost; /* a peer has rebooted or left during the present doubt */
+	uint64_t targets;       /* as last stated */
+	uint32_t has_lost;      /* a peer has rebooted or left during the present doubt */
+	uint32_t has_caught_up; /* a doubt has ended since the boot */
 	struct lb_loan_member {
 		uint64_t id;       /* of its tables; 0: not met yet */
 		uint64_t lends_ms; /* until then its share may have flows that it has forgotten */

@@ -52,6 +52,15 @@ static bool has_heard_all(struct loans *l)
 	return !table_of(l)->memory.has_lost;
 }
 
+/* A node that has just booted cannot tell by itself which of its peers have rebooted too. */
+static bool is_warned(struct loans *l)
+{
+	FOR_EACH_PEER (l, p)
+		if (p->said.is_unsure)
+			return !table_of(l)->memory.has_caught_up;
+	return false;
+}
+
 static bool is_resolved(struct loans *l, const struct loan_head *holder, uint64_t quiet_ms)
 {
 	if (!l->sources && !table_of(l)->claimed_targets)
@@ -61,7 +70,9 @@ static bool is_resolved(struct loans *l, const struct loan_head *holder, uint64_
 	/* Only then do the holder's marks cover the flows that it has inherited. */
 	if (holder != &l->own.head && (holder->is_in_doubt || holder->answer != l->own.head.question))
 		return false;
-	return now_of(l) >= quiet_ms || has_heard_all(l);
+	if (now_of(l) >= quiet_ms)
+		return true;
+	return has_heard_all(l) && !is_warned(l);
 }
 
 void loans_watch(struct loans *l, const struct loan_facts *facts)
@@ -69,6 +80,8 @@ void loans_watch(struct loans *l, const struct loan_facts *facts)
 	const bool has_paused = !l->own.head.question || now_of(l) > l->worked_ms + LOANS_PAUSE_MS;
 
 	if (has_paused || facts->held != l->own.head.held)
+		l->is_disturbed = true;
+	if (facts->sources && !l->sources) /* the configuration may come after the peers */
 		l->is_disturbed = true;
 	l->worked_ms = now_of(l);
 }
@@ -95,6 +108,10 @@ void loans_follow_doubt(struct loans *l, const struct loan_facts *facts)
 		memory->has_lost = true;
 	if (is_resolved(l, holder, quiet_ms))
 		l->own.head.is_in_doubt = false;
-	if (!l->own.head.is_in_doubt)
+	if (!l->own.head.is_in_doubt) {
 		memory->has_lost = false;
+		memory->has_caught_up |= l->sources != 0;
+	}
+	l->own.head.is_new = l->own.head.is_in_doubt && !memory->has_caught_up;
+	l->own.head.is_unsure = l->own.head.is_in_doubt && !has_heard_all(l);
 }

@@ -75,7 +75,7 @@ int loans_receive(struct loans *l, struct loan_peer *p, uint64_t id, const void 
 	}
 	if ((head.held ^ p->said.held) & l->sources)
 		l->is_disturbed = true;
-	if (head.question != p->said.question)
+	if (head.question != p->said.question || head.is_new != p->said.is_new)
 		p->is_told = false;
 	free(p->marks);
 	p->marks = marks;
@@ -85,12 +85,20 @@ int loans_receive(struct loans *l, struct loan_peer *p, uint64_t id, const void 
 	return 0;
 }
 
+static void brief_again(struct loans *l)
+{
+	FOR_EACH_PEER (l, p)
+		if (p->said.is_new)
+			p->is_told = false;
+}
+
 /* In doubt all earlier claims stay. New stripes do not count then, because the node lends nothing. */
 static void obey(struct loans *l)
 {
 	struct lb_loans *table = table_of(l);
 	const bool keeps = l->own.head.is_in_doubt;
 	uint64_t targets = keeps ? table->claimed_targets : 0;
+	uint64_t added = 0;
 	uint32_t stripes = 0;
 
 	FOR_EACH_PEER (l, p) {
@@ -106,8 +114,11 @@ static void obey(struct loans *l)
 		FOR_EACH_PEER (l, p)
 			if (p->marks)
 				word |= p->marks[i];
+		added |= word & ~table->marks[i];
 		LB_SET(table->marks[i], word);
 	}
+	if (added)
+		brief_again(l);
 	if (!keeps)
 		LB_SET(table->claimed_stripes, stripes);
 	LB_SET(table->claimed_targets, targets);
@@ -126,13 +137,33 @@ static void survey(struct loans *l)
 	l->surveyed_ms = now_of(l);
 }
 
+/* A peer that has rebooted may have lent its ports to a node that it cannot hear. So it gets all claims that this one knows. */
+static const struct loan_statement *statement_for(struct loans *l, const struct loan_peer *p)
+{
+	const struct lb_loans *table = table_of(l);
+	const uint64_t stripes = (uint64_t)table->claimed_stripes << LB_LOAN_STRIPES | table->claimed_stripes;
+
+	_Static_assert(LB_LOAN_STRIPES == 32 && LB_SHARE_PORTS % 64 == 0, "each word of marks has each stripe twice");
+	if (!p->said.is_new || !table->claimed_targets)
+		return &l->own;
+	l->briefing.head = l->own.head;
+	l->briefing.head.targets |= table->claimed_targets;
+	l->briefing.head.has_marks = true;
+	for (uint32_t i = 0; i < LB_LOAN_WORDS; i++)
+		l->briefing.marks[i] = l->own.marks[i] | table->marks[i] | stripes;
+	return &l->briefing;
+}
+
 static void tell(struct loans *l, bool has_changed)
 {
 	FOR_EACH_PEER (l, p) {
+		const struct loan_statement *statement;
+
 		if (p->is_told && !has_changed)
 			continue;
 		l->own.head.answer = p->said.question;
-		p->is_told = l->send(l, p->vtep_be, &l->own, size_of(&l->own.head));
+		statement = statement_for(l, p);
+		p->is_told = l->send(l, p->vtep_be, statement, size_of(&statement->head));
 	}
 }
 

@@ -19,7 +19,9 @@ struct loan_statement {
 		uint64_t targets;
 		uint32_t stripes;
 		uint8_t is_in_doubt, has_marks;
-		uint8_t zeros[74];
+		uint8_t is_new;    /* its first doubt since its boot has not ended */
+		uint8_t is_unsure; /* in doubt, a peer has not answered it, or has rebooted or left */
+		uint8_t zeros[72];
 	} head;
 	uint64_t marks[LB_LOAN_WORDS]; /* absent without has_marks */
 };
@@ -51,6 +53,7 @@ struct loans {
 	uint64_t worked_ms, doubted_ms, short_ms, turned_ms, surveyed_ms;
 	uint64_t marks_digest;
 	struct loan_statement own;
+	struct loan_statement briefing; /* room for what a new peer gets in its place */
 };
 
 struct loan_facts {

@@ -55,6 +55,8 @@ static void arrived(uint32_t from, uint32_t to, bool is_table, uint64_t at_ms)
 	for (; !is_table && *queue && (*queue)->sent_ms < at_ms; drop_first(queue))
 		BED_CHECK(
 		    !loans_receive(&current->at[to].loans, peer_at(current, to, from), id, (*queue)->statement, (*queue)->size));
+	if (!is_table && peer_at(current, to, from)->said.answer)
+		current->at[to].heard_ms[from] = at_ms;
 }
 
 void lenders_cut(struct lenders *all, uint32_t from, uint32_t to)
@@ -140,6 +142,7 @@ void lenders_power_off(struct lenders *all, uint32_t node)
 {
 	lenders_kill(all, node);
 	peers_power_off(&all->peers, node);
+	memset(all->at[node].heard_ms, 0, sizeof(all->at[node].heard_ms));
 	if (all->holder == node)
 		all->holder = LENDERS_NOBODY;
 }

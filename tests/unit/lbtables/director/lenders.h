@@ -12,6 +12,7 @@ struct lender {
 	bool runs;   /* its daemon */
 	bool is_old; /* it knows no loans */
 	struct letter *to[PEERS_MAX];
+	uint64_t heard_ms[PEERS_MAX]; /* it has each node's answers up to this time */
 };
 
 struct lenders_setup {

@@ -17,7 +17,8 @@ enum { PROMISE_MS = 1000 * (TIMEOUT_S - 3) }; /* each copy rounds the time to it
 static struct session {
 	struct ends client, seen;
 	uint32_t opener;
-	uint64_t opened_ms, used_ms; /* 0: there is none */
+	uint64_t opened_ms, used_ms;  /* 0: there is none */
+	uint64_t known_ms[PEERS_MAX]; /* since when each node can know of it; 0: it cannot */
 } sessions[PORTS];
 
 static struct lenders *all;
@@ -43,15 +44,31 @@ static bool is_live(const struct session *s)
 static bool is_excused(const struct session *s)
 {
 	const uint32_t owner = lenders_owner(all, s->seen.sport);
-	uint32_t newcomers = 0;
 
 	if (all->holder == owner && left_ms[owner] >= s->opened_ms) /* the source has returned */
 		return true;
 	if (caught_up_ms[owner] < s->opened_ms)
 		return false;
+	return caught_up_ms[all->holder] >= s->opened_ms && !s->known_ms[all->holder];
+}
+
+/* The opener knows of a session, and so do the nodes that have agreed to its loan. */
+static void note_witnesses(struct session *s)
+{
+	const bool is_borrowed = lenders_owner(all, s->seen.sport) != s->opener;
+	const struct lb_loans *table = lenders_table(all, s->opener);
+	const uint32_t nodes = (is_borrowed ? table->lenders : 0) | 1U << s->opener;
+
 	for (uint32_t node = 0; node < all->setup.nodes; node++)
-		newcomers += caught_up_ms[node] >= s->opened_ms;
-	return caught_up_ms[owner] == UINT64_MAX || newcomers > 1;
+		if ((nodes >> node & 1) && caught_up_ms[node] != UINT64_MAX)
+			s->known_ms[node] = all->peers.now_ms;
+}
+
+static void learn_from(uint32_t node, uint32_t other)
+{
+	for (struct session *s = sessions; s < sessions + PORTS; s++)
+		if (!s->known_ms[node] && s->known_ms[other] && s->known_ms[other] < all->at[node].heard_ms[other])
+			s->known_ms[node] = all->peers.now_ms;
 }
 
 static void answer_late(const struct session *s)
@@ -84,7 +101,8 @@ static void open_session(void)
 	s = &sessions[p.ends.sport - LB_SOURCE_PORT_FIRST];
 	if (is_live(s))
 		answer_late(s);
-	*s = (struct session){client, p.ends, all->holder, all->peers.now_ms, all->peers.now_ms};
+	*s = (struct session){client, p.ends, all->holder, all->peers.now_ms, all->peers.now_ms, {0}};
+	note_witnesses(s);
 	BED_CHECK(ends_equal(lenders_send(all, ends_reverse(p.ends), 0).ends, ends_reverse(client)));
 	seen.opened++;
 	seen.borrowed += lenders_owner(all, p.ends.sport) != all->holder;
@@ -107,6 +125,8 @@ static void push(struct session *s)
 static void power_off(uint32_t node)
 {
 	caught_up_ms[node] = UINT64_MAX;
+	for (struct session *s = sessions; s < sessions + PORTS; s++)
+		s->known_ms[node] = 0;
 	lenders_power_off(all, node);
 }
 
@@ -150,9 +170,14 @@ static void disturb(uint32_t node, uint32_t other)
 
 static void follow_boots(void)
 {
-	for (uint32_t node = 0; node < all->setup.nodes; node++)
-		if (caught_up_ms[node] == UINT64_MAX && all->at[node].runs && !all->at[node].loans.own.head.is_in_doubt)
+	for (uint32_t node = 0; node < all->setup.nodes; node++) {
+		if (caught_up_ms[node] != UINT64_MAX || !all->at[node].runs)
+			continue;
+		for (uint32_t other = 0; other < all->setup.nodes; other++)
+			learn_from(node, other);
+		if (!all->at[node].loans.own.head.is_in_doubt)
 			caught_up_ms[node] = all->peers.now_ms;
+	}
 }
 
 static void send_traffic(uint32_t load)

@@ -180,6 +180,51 @@ static void test_loan_ends_with_the_daemon_and_returns_with_it(void)
 	lenders_close(all);
 }
 
+static void reboot(struct lenders *all, uint32_t node)
+{
+	lenders_power_off(all, node);
+	lenders_start(all, node);
+}
+
+/* Opens sessions at once, so that no peer has their copies. Returns how many ports were in the set, and adds them all. */
+static uint32_t count_clashes(struct lenders *all, uint32_t sessions, bool is_used[PORTS])
+{
+	uint32_t clashes = 0;
+
+	for (uint32_t i = 0; i < sessions; i++) {
+		const struct passage p = open_flow(all, lenders_new_client(all), 0);
+
+		if (p.action != LB_DIRECT_TO_SERVER)
+			continue;
+		clashes += is_used[p.ends.sport - LB_SOURCE_PORT_FIRST];
+		is_used[p.ends.sport - LB_SOURCE_PORT_FIRST] = true;
+	}
+	return clashes;
+}
+
+static void test_rebooted_successor_learns_from_the_third_node(bool holder_returns)
+{
+	struct lenders *all = open_three();
+	bool is_used[PORTS] = {0};
+
+	run_sessions(all, HALF, TIMEOUT_S);
+	BED_CHECK(!count_clashes(all, PORTS / 16, is_used));
+	lenders_power_off(all, 0);
+	if (holder_returns)
+		lenders_start(all, 0);
+	reboot(all, 1);
+	lenders_connect(all);
+	lenders_pass(all, SETTLE_MS);
+	all->holder = 1;
+	for (uint32_t second = 0; second < TIMEOUT_S / 2; second++) {
+		BED_CHECK(!count_clashes(all, 4 * MOST, is_used));
+		lenders_pass(all, 1000);
+	}
+	lenders_pass(all, 1000 * DOUBT_S);
+	BED_CHECK(serves(run_sessions(all, HALF, TIMEOUT_S), holder_returns ? 7 : 6));
+	lenders_close(all);
+}
+
 static void test_service_with_fewer_directors_needs_all_nodes(void)
 {
 	BED_CHECK(lb_loan_shares(3 << LB_LOAN_NODES_SHIFT | 7, 2) == 3);
@@ -218,6 +263,8 @@ int main(void)
 	test_successor_borrows_a_timeout_after_a_death();
 	test_silent_standby_costs_only_its_share();
 	test_loan_ends_with_the_daemon_and_returns_with_it();
+	test_rebooted_successor_learns_from_the_third_node(false);
+	test_rebooted_successor_learns_from_the_third_node(true);
 	test_service_with_fewer_directors_needs_all_nodes();
 	test_short_statement_is_refused();
 	if (getenv("FL_LONG")) {
