@@ -34,14 +34,17 @@ static bool find_mate(struct lb_env *env, const struct entry *e, struct entry *m
 static bool remove_flow(struct copies *c, const struct entry *e)
 {
 	struct lb_env env = {.tables = &c->tables->director};
+	struct copy_note *note = notes_find(c, e);
 	struct entry mate;
 	/* Once e is gone its client may connect again, and the new flow's entry would pass for the mate. */
 	const bool has_mate = find_mate(&env, e, &mate);
 
 	if (!lb_conn_remove(&env, e->index, e->conn.word))
 		return false;
-	if (notes_find(c, e))
+	if (note) {
+		note->tick = note_for(&e->conn).tick; /* a peer may have this time from the whole table, and ignores older news */
 		notes_retire(c, e->index, true);
+	}
 	if (!has_mate)
 		return true;
 	return lb_conn_remove(&env, mate.index, mate.conn.word);
@@ -239,6 +242,8 @@ static enum copy_result add(struct import *i)
 	const bool has_reply = is_translated(i->in.conn.word);
 	struct entry e = i->in, reply;
 
+	if (i->copy->role != COPY_NEW)
+		notes_retire_flow(i->copies, &e);
 	e.conn.word = i->copies->now_ns >> LB_TICK_SHIFT << 32 | (uint32_t)e.conn.word;
 	reply = entry_opposite(&e);
 	if (has_reply) {
@@ -257,14 +262,18 @@ static enum copy_result add(struct import *i)
 	return COPY_TAKEN;
 }
 
-/* A translated flow counts only with its entry for replies. */
+/* A translated flow needs its entry for replies. A closed one may have lost that, and still keeps a stale copy from opening it. */
 static bool is_same_flow(struct import *i, const struct entry *held)
 {
 	struct entry mate;
 
 	if (!has_same_target(held, &i->in))
 		return false;
-	return !is_translated(i->in.conn.word) || find_mate(&i->env, held, &mate);
+	if (!is_translated(i->in.conn.word) || find_mate(&i->env, held, &mate))
+		return true;
+	if (!is_closed(held->conn.word))
+		return false;
+	return !is_senders(i, held) && !reopens(i, held) && lead_over(i, held) < LATER;
 }
 
 /* False: try again. */
@@ -316,9 +325,11 @@ static void take_gone(struct import *i, uint32_t age_ms)
 	note = notes_find(i->copies, &held);
 	if (!note)
 		return;
+	if (!notes_origin(i->copies, &held) && is_closed(held.conn.word)) /* this node must tell a returning peer of that close */
+		return;
 	if ((has_closed || is_senders(i, &held)) && lead_over(i, &held) > -LATER)
 		remove_flow(i->copies, &held);
-	else if (!notes_origin(i->copies, &held) && !is_closed(held.conn.word))
+	else if (!notes_origin(i->copies, &held))
 		note->state = 0;
 }
 

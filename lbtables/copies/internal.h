@@ -73,4 +73,6 @@ bool notes_send(struct copies *c, const struct entry *e, enum copy_role role);
 bool notes_export_ended(const struct copies *c, uint32_t index, struct copy *copy);
 /* The noted flow has left its entry. */
 void notes_retire(struct copies *c, uint32_t index, bool by_import);
+/* For a flow that the table lacks. It may have ended here since the last scan, and a stale copy of it must not hide that. */
+void notes_retire_flow(struct copies *c, const struct entry *e);
 #endif

@@ -110,6 +110,20 @@ void notes_retire(struct copies *c, uint32_t index, bool by_import)
 	send_gone(c, note, ended);
 }
 
+void notes_retire_flow(struct copies *c, const struct entry *e)
+{
+	const uint64_t hash = lb_conn_hash(c->tables->director.director, &e->conn);
+	const uint32_t check = note_for(&e->conn).check;
+
+	for (uint32_t choice = 0; c->notes && choice < 2; choice++) {
+		const uint32_t first = lb_conn_group_by(c->entries / LB_CONN_WAYS - 1, hash, choice) * LB_CONN_WAYS;
+
+		for (uint32_t index = first; index < first + LB_CONN_WAYS; index++)
+			if (c->notes->at[index].check == check)
+				notes_retire(c, index, false);
+	}
+}
+
 void notes_share(struct copies *c, const struct entry *e, uint32_t origin)
 {
 	struct copy_note note = note_for(&e->conn);

@@ -98,7 +98,8 @@ class Balancers(Premises):
         wait_for(lambda: all(self.metric(host, "sync_peer_up") == self.hosts - 1 for host in self.lab.hosts), WAIT_S, "all peers are up")
         with contextlib.suppress(TimeoutError):
             return wait_for(lambda: len({self.active(host) for host in self.lab.hosts}) == 1, WAIT_S, "all nodes show the same ACTIVE")
-        self.fail("ACTIVE differs:\n" + "\n".join(host.fairlead("backends") for host in self.lab.hosts))
+        flows = [f"{host.name}: {' '.join(line.split())}" for host in self.lab.hosts for line in host.fairlead("flows").splitlines()]
+        self.fail(f"ACTIVE is {[self.active(host) for host in self.lab.hosts]}:\n" + "\n".join(line for line in flows if " closed " not in line))
 
     def holder(self):
         """(the node that holds all addresses, the other one)"""
