@@ -37,7 +37,8 @@ class Ramp:
                 before = self.weights()
             print("seconds and shares:", *(f"{seconds:.1f}:{share:.2f}" for seconds, share in seen))
             self.assertGreater(seen[-1][1], seen[0][1])
-            self.assertNotIn(warm, self.lab.client.flows(f"{self.node.ip}:{port}", 20).answers)  # wlc is back
+            # A node shows a task's weight while its data plane is still applying it.
+            wait_for(lambda: warm not in self.lab.client.flows(f"{self.node.ip}:{port}", 40).answers, RAMP_S / 2, "wlc is back")
             self.assertEqual(len(connections.verdict().fine), OPEN)
 
 
