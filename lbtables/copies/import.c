@@ -167,10 +167,27 @@ static bool reopens(const struct import *i, const struct entry *held)
 	return i->copy->role == COPY_NEW;
 }
 
+/* May a peer have the open connection from this node? That copy may have arrived after a third node's close, and undone it. */
+static bool has_told_as_open(const struct copies *c, const struct entry *held)
+{
+	const struct copy_note *note = notes_find(c, held);
+
+	return note && notes_has_told(*note) && !is_closed(held->conn.word);
+}
+
+static void relay(const struct copies *c, const struct entry *e)
+{
+	struct copy copy;
+
+	if (copy_encode(c, e, COPY_RELAYED, &copy))
+		c->send(c->context, &copy);
+}
+
 /* Gives the held flow this state, and the later of the two times. */
 static bool take_state(struct import *i, struct entry *held, uint32_t state, bool stays_own)
 {
 	const struct entry *later = lead_over(i, held) > 0 ? &i->in : held;
+	const bool has_told = has_told_as_open(i->copies, held);
 
 	if (!(state & LB_CONN_ESTABLISHED))
 		copy_add_handshake(&i->env, i->copy, &i->in);
@@ -180,6 +197,8 @@ static bool take_state(struct import *i, struct entry *held, uint32_t state, boo
 	if (!set_flow(&i->env, held, later->conn.word >> 32, state))
 		return false;
 	i->in.index = held->index;
+	if (has_told && is_closed(held->conn.word))
+		relay(i->copies, held);
 	if (stays_own) /* the next scan sends the states that the sender lacks */
 		notes_share(i->copies, &i->in, 0);
 	else

@@ -56,6 +56,12 @@ static inline struct copy_note note_for(const struct lb_conn *conn)
 				  .state = (state / LB_CONN_ANSWERED % 32 | state / LB_CONN_ABORTED * 32) & 63};
 }
 
+/* Has this node sent the flow to a peer, which must then hear of its end? */
+static inline bool notes_has_told(struct copy_note note)
+{
+	return !note.origin || note.is_relayed;
+}
+
 /* record.c. The first two are for COPY_GONE. copy_decode gives server 0 to a copy that this node has no use for. */
 struct copy copy_of_key(const struct copies *c, const struct entry *e);
 bool copy_decode_key(const struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e);

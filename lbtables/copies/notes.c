@@ -68,7 +68,7 @@ static void send_gone(struct copies *c, struct copy_note note, struct copy_ended
 	struct entry e = entry_of(ended);
 	struct copy copy = copy_of_key(c, &e);
 
-	if (note.origin && !note.is_relayed)
+	if (!notes_has_told(note))
 		return;
 	if ((e.conn.word & (LB_CONN_LIVE | LB_CONN_BINDING)) != LB_CONN_LIVE)
 		return;

@@ -9,7 +9,6 @@
 #include "tests/unit/lbtables/director/peers.h"
 
 enum { CONNECTIONS = 40, GROUPS = 128, STEPS = 200, SETTLE_MS = 5000 };
-enum { EXPIRY_MS = 100000 }; /* a third node may hear of a close only when its entry expires */
 
 static struct connection {
 	bool is_open;
@@ -95,7 +94,7 @@ static void run(uint32_t nodes, bool ipv6)
 		for (uint32_t i = 0; i < CONNECTIONS; i++)
 			peers_send(&all, 0, connections[i].client, TCP_ACK);
 	take_over(nodes);
-	peers_pass(&all, nodes > 2 ? EXPIRY_MS : SETTLE_MS);
+	peers_pass(&all, SETTLE_MS);
 	for (uint32_t i = 0; i < CONNECTIONS; i++)
 		open += connections[i].is_open;
 	for (uint32_t node = 0; node < nodes; node++) {
