@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "dataplane/clock.h"
@@ -19,6 +20,7 @@ enum {
 	TICK_MS = 1000,      /* between two rounds of asking about known clients anew */
 	REFRESH_MAX = 500,   /* in a round; the next one goes on from there */
 	REFRESH_NEWS = 5000, /* in a round after routes or neighbours changed; our own questions are news, too */
+	NEWS_REST_MS = 50,   /* at least, before such a round */
 };
 
 /* A frame that waits; where from and for whom is in the frame (place_of). */
@@ -45,7 +47,7 @@ struct resolver {
 	uint32_t waiting_count;
 	struct lb_addr6 *known; /* addresses in hops */
 	uint32_t known_count, refresh_next;
-	uint64_t tick_ms;
+	uint64_t refreshed_ms;
 	bool news;
 	struct resolver_counters counters;
 };
@@ -281,6 +283,14 @@ static void refresh(struct resolver *r, uint32_t count)
 	}
 }
 
+/* After news a short round comes sooner. The kernel still gets at most REFRESH_NEWS questions in a tick. */
+static uint32_t rest_ms(const struct resolver *r)
+{
+	if (!r->news || r->known_count >= REFRESH_NEWS)
+		return TICK_MS;
+	return MAX(NEWS_REST_MS, TICK_MS * r->known_count / REFRESH_NEWS);
+}
+
 void resolver_work(struct resolver *r, int timeout_ms)
 {
 	struct pollfd fds[] = {{.fd = r->event, .events = POLLIN},
@@ -289,15 +299,17 @@ void resolver_work(struct resolver *r, int timeout_ms)
 
 	if (r->waiting_count && timeout_ms > AGAIN_MS)
 		timeout_ms = AGAIN_MS;
+	if (r->news && timeout_ms > NEWS_REST_MS)
+		timeout_ms = NEWS_REST_MS;
 	poll(fds, 2, timeout_ms);
 	now = dp_now_ms();
 	(void)!read(r->event, &events, sizeof(events));
 	r->news |= neighbours_heard(r->neighbours, NULL);
 	take_asked(r, now);
 	try_waiting(r, now);
-	if (now < r->tick_ms)
+	if (now < r->refreshed_ms + rest_ms(r))
 		return;
-	r->tick_ms = now + TICK_MS;
+	r->refreshed_ms = now;
 	refresh(r, r->news ? REFRESH_NEWS : REFRESH_MAX);
 	r->news = false;
 }

@@ -287,6 +287,20 @@ static void known_clients_are_asked_about_each_second(void **state)
 	assert_int_equal(kernel.questions, 6);
 }
 
+static void news_does_not_wait_for_that_second(void **state)
+{
+	(void)state;
+	learn_clients(3);
+	kernel.card = 9;
+	kernel.news = true;
+	work_after(49);
+	assert_int_equal(kernel.questions, 0);
+	work_after(1);
+	assert_int_equal(next_hops_find(hops, 3)->dst[5], 9);
+	work_after(999);
+	assert_int_equal(kernel.questions, 3);
+}
+
 static void many_clients_are_bounded_in_memory_and_questions(void **state)
 {
 	(void)state;
@@ -339,6 +353,7 @@ int main(void)
 	    TEST(too_many_frames_are_dropped),
 	    TEST(an_lcore_that_takes_nothing_back_does_not_empty_the_pool),
 	    TEST(known_clients_are_asked_about_each_second),
+	    TEST(news_does_not_wait_for_that_second),
 	    TEST(many_clients_are_bounded_in_memory_and_questions),
 	    TEST(a_full_cache_holds_no_frame_back),
 	    TEST(a_failed_start_leaves_nothing_behind),
