@@ -41,6 +41,7 @@ struct client {
 	enum { FREE, READING, WRITING, CLOSING } phase;
 	int fd;
 	int64_t deadline_ms;
+	uint64_t turn;   /* of its accept. Deadlines cannot order a burst, because many are equal */
 	char start[384]; /* of the request, with its first line: nothing else changes the response */
 	size_t received, started;
 	unsigned int newlines; /* in a row: two end the request's head */
@@ -58,6 +59,7 @@ struct metrics_server {
 	struct page *pages[2]; /* the whole one, and the brief one */
 	struct client clients[CONNECTIONS_MAX];
 	int64_t accepts_at_ms;
+	uint64_t accepted;
 };
 
 /* -- the address ------------------------------------------------------------------------------- */
@@ -268,7 +270,7 @@ static struct client *find_place(struct metrics_server *server)
 	for (struct client *c = server->clients; c < server->clients + CONNECTIONS_MAX; c++) {
 		if (c->phase == FREE)
 			return c;
-		if (c->phase != WRITING && (!oldest || c->deadline_ms < oldest->deadline_ms))
+		if (c->phase != WRITING && (!oldest || c->turn < oldest->turn))
 			oldest = c;
 		if (c->deadline_ms - TIMEOUT_MS + STALL_MS < clock_steady_ms())
 			stalled = c;
@@ -288,6 +290,7 @@ static void accept_client(struct metrics_server *server)
 	if (place->phase != FREE)
 		drop(place);
 	*place = (struct client){.phase = READING, .fd = fd, .deadline_ms = clock_steady_ms() + TIMEOUT_MS};
+	place->turn = server->accepted++;
 }
 
 /* False: the server is to stop. */
