@@ -34,6 +34,10 @@ class FormsTest(Host, unittest.TestCase):
     def far_route(self, route):
         self.change(self.node, f"ip route replace {FAR} {route}", f"ip route replace {FAR} via {GATEWAY}")
 
+    def detach(self):
+        self.node.kill_daemon(signal.SIGKILL)
+        self.node.fairlead("detach")
+
     def only_by_rule(self, rule, address, via):
         """The main table leads to a dead next hop."""
         for family in FAMILIES:
@@ -165,6 +169,7 @@ class FormsTest(Host, unittest.TestCase):
 
     def test_fullnat_leaves_a_new_local_port_range_to_the_kernel(self):
         self.serve(self.both([self.one]))
+        self.addCleanup(self.detach)  # the ports of its flows would stay reserved in later tests
         self.change(self.node, f"echo 1024 40000 > {NET}/ipv4/ip_local_port_range", f"echo 32768 60999 > {NET}/ipv4/ip_local_port_range")
         wait_for(lambda: int(self.wait_served(VIP)[0].split()[1].split(":")[1]) > 40000, 5, "fullnat's ports have moved")
 
@@ -172,15 +177,12 @@ class FormsTest(Host, unittest.TestCase):
         def settings():
             return self.node.output(f"cd {NET}; grep . ipv[46]/conf/*/forwarding ipv4/ip_forward* ipv4/ip_local_reserved_ports")
 
-        def detach():
-            self.node.kill_daemon(signal.SIGKILL)
-            self.node.fairlead("detach")
-        detach()
+        self.detach()
         self.change(self.node, f"echo 0 > {NET}/ipv4/ip_forward", f"echo 1 > {NET}/ipv4/ip_forward")
         before = settings()
         self.serve(self.both([self.one]))
         self.wait_served()
-        detach()
+        self.detach()
         self.assertEqual(settings(), before)
 
 
