@@ -136,6 +136,8 @@ lb_inline bool lb_task_fast_flows_on(struct lb_env *env, const struct lb_config 
 
 	if (!port.ring || !bucket)
 		return false;
+	if (here && !lb_task_runs(env, task)) /* lb_uplink searches then, if the index lacks the flow's way in */
+		return false;
 	flow = lb_task_fast_flow(bucket, key, &value);
 	if (here && !lb_task_fast_came_here(env, config, value, q->daddr_be))
 		return false;

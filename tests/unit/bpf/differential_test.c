@@ -377,6 +377,20 @@ static void test_stored_alias(void **state)
 	assert_int_equal(get16(packet_at(&p->out, 36)), 40000);
 }
 
+/* The fast path takes the way in from the flow, and the whole decision from the index. */
+static void test_gone_task_without_index(void **state)
+{
+	const struct corpus_choice c = {.shape = SHAPE_DATA, .port = 7, .client_port = 40000, .task = 1};
+	struct pair *p = *state;
+
+	pair_restart(p);
+	establish(p, c);
+	p->host.tables.tasks[1].addr_be = 0;
+	memset(p->host.tables.index, 0, NODE_INDEX_BUCKETS * sizeof(*p->host.tables.index));
+	pair_tables_changed(p);
+	must_end_in(p, &c, LB_REASON_SEARCH_WALK);
+}
+
 /* A packet that was found leaves a redirect, which the next one follows; a walk needs budget. */
 static void test_redirect_and_budget(void **state)
 {
@@ -725,6 +739,7 @@ int main(void)
 	    cmocka_unit_test(test_spill),
 	    cmocka_unit_test(test_aliases),
 	    cmocka_unit_test(test_stored_alias),
+	    cmocka_unit_test(test_gone_task_without_index),
 	    cmocka_unit_test(test_redirect_and_budget),
 	    cmocka_unit_test(test_mutations),
 	    cmocka_unit_test(test_outcomes),
