@@ -12,10 +12,10 @@ enum {
 	LB_TICKS_UNANSWERED = 29, /* at least 30 s, as in conntrack; also IP's time for reassembly */
 	LB_TICKS_UDP_ANSWER = 5,
 	LB_TICKS_BINDING = 10,
-	LB_TICKS_LAG = 64,             /* by which a reply's entry may be behind its client's (lb_note.h) */
-	LB_TICKS_ABANDONED = 113,      /* two minutes: Linux has given up a closed socket's FIN */
-	LB_TICKS_UNACKNOWLEDGED = 280, /* five minutes, as in conntrack */
-	LB_TICKS_REPEATED = 4,         /* so long after its first unanswered data, a server's packet is a retransmission */
+	LB_TICKS_LAG = 64,        /* by which a reply's entry may be behind its client's (lb_note.h) */
+	LB_TICKS_ABANDONED = 113, /* two minutes: Linux has given up a closed socket's FIN */
+	LB_TICKS_GIVEN_UP = 140,  /* 150 s: Linux waits 120 s at most between two retransmissions, and its timer may be late */
+	LB_TICKS_REPEATED = 4,    /* so long after its first unanswered data, a server's packet is a retransmission */
 };
 
 /*

@@ -74,20 +74,19 @@ static void expire(struct lb_env *env, uint32_t index, uint64_t word)
 }
 
 /*
- * A client that ignores its server counts as having reset the connection, which its next ACK would undo. Behind ECMP its ACKs may
- * pass another node, so there only a want of ports ends it.
+ * A connection counts as reset once its server has stopped retransmitting to a silent client. Until then the client may return.
+ * Behind ECMP its ACKs may pass another node, so there only a want of ports ends it.
  */
 static bool end_if_abandoned(struct lb_env *env, uint32_t index, uint64_t word, uint32_t now)
 {
-	const int32_t patience = word & LB_CONN_FIN_SERVER ? LB_TICKS_ABANDONED : LB_TICKS_UNACKNOWLEDGED;
 	const uint64_t reset = lb_conn_next(word, now, LB_CONN_RESET);
 	struct entry client, reply;
 
 	if (LB_ONCE(env->tables->director->awaits) && !(lb_conn_options(env, word) & LB_POOL_BY_ARP))
 		return false;
-	if (lb_conn_idle(word, now) < patience || !read_open(env, index, word, &client, &reply))
+	if (lb_conn_idle(word, now) < LB_TICKS_GIVEN_UP || !read_open(env, index, word, &client, &reply))
 		return false;
-	if (!lb_conn_ignored_for(word, reply.conn.word, now))
+	if (!lb_conn_ignored_for(word, reply.conn.word, now) || lb_conn_idle(reply.conn.word, now) < LB_TICKS_GIVEN_UP)
 		return false;
 	if (!__sync_bool_compare_and_swap(&env->tables->conns[index].word, word, reset))
 		return false;

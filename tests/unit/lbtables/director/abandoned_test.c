@@ -6,6 +6,7 @@
 #include "tests/unit/lbtables/director/dialogue.h"
 
 enum { RATE = 300, IDLE_CLIENTS = 1000, GROUPS = 1 << 16 };
+enum { GIVES_UP_MS = 924600 }; /* Linux, with the default of tcp_retries2 */
 
 /* When the client leaves, and for how long Linux then retransmits: a closed socket 8 times, an open one 15 times. */
 enum leaving { BEFORE_FIN, AFTER_FIN, BEFORE_DATA, LEAVINGS };
@@ -153,29 +154,94 @@ static struct dialogue open_and_ignore(uint32_t n, uint8_t flags, uint16_t paylo
 	return c;
 }
 
-static void ignored_data_ends_a_connection_after_five_minutes(void **state)
+static void connection_ends_after_its_last_retransmission(void **state)
 {
-	struct dialogue c;
-
 	(void)state;
 	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
-	c = open_and_ignore(1, TCP_ACK, 10);
-	pass(275);
+	open_and_ignore(1, TCP_ACK, 10);
+	pass(145);
 	assert_int_equal(active(), 1);
 	pass(10);
 	assert_int_equal(active(), 0);
-	dialogue_send(&c, CLIENT, TCP_ACK, 0); /* it is back in time */
-	open_and_ignore(2, TCP_ACK, 0);        /* window updates need no answer */
+	open_and_ignore(2, TCP_ACK, 0); /* window updates need no answer */
 	pass(900);
-	assert_int_equal(active(), 2);
+	assert_int_equal(active(), 1);
 	open_and_ignore(3, TCP_FIN | TCP_ACK, 0);
-	pass(190);
-	assert_int_equal(bed_audit(bed), 4);
+	pass(155);
+	pass(70);
+	assert_int_equal(bed_audit(bed), 2);
 	/* Its ACKs may pass a peer. */
 	bed->tables.director.director->awaits = LB_AWAITS_BRIEFLY;
 	open_and_ignore(4, TCP_ACK, 10);
 	pass(900);
-	assert_int_equal(active(), 3);
+	assert_int_equal(active(), 2);
+}
+
+static void pass_with_sweeps(uint32_t ms)
+{
+	for (uint32_t passed = 0; passed < ms; passed += 100)
+		dialogue_pace(10);
+}
+
+/* The server sends as Linux does, with a timer that may be late by an eighth. False: it has given up before the outage ended. */
+static bool outlasts_outage(struct dialogue *c, uint8_t flags, uint32_t outage_ms)
+{
+	uint32_t timeout_ms = 200 + bed_below(&seed, 300), passed_ms = 0;
+
+	assert_true(dialogue_try(c, SERVER, flags, 10));
+	while (passed_ms < outage_ms) {
+		const uint32_t wait_ms = timeout_ms + bed_below(&seed, timeout_ms / 8);
+
+		passed_ms += wait_ms;
+		if (passed_ms > GIVES_UP_MS)
+			return false;
+		pass_with_sweeps(wait_ms);
+		assert_true(dialogue_try(c, SERVER, flags, 10));
+		timeout_ms = timeout_ms < 60000 ? 2 * timeout_ms : 120000;
+	}
+	return true;
+}
+
+/* Does the server have a connection that is not reset? A half-closed one does not count as active. */
+static bool has_open_connection(void)
+{
+	const struct lb_director_tables *t = &bed->tables.director;
+
+	for (uint32_t i = 0; i < t->groups * LB_CONN_WAYS; i++)
+		if ((t->conns[i].word & (LB_CONN_KIND | LB_CONN_RESET)) == LB_CONN_LIVE)
+			return true;
+	return false;
+}
+
+/* The model: a connection lives for as long as its server tries, and ends soon afterwards. */
+static void connection_outlasts_an_outage_as_its_server_does(void **state)
+{
+	(void)state;
+	for (uint32_t round = 0; round < 200; round++) {
+		const uint8_t flags = bed_below(&seed, 4) ? TCP_ACK : TCP_FIN | TCP_ACK;
+		const uint32_t outage_ms = bed_below(&seed, flags & TCP_FIN ? 700000 : 1200000);
+		struct dialogue c;
+
+		bed_close(bed);
+		bed = bed_open(64, seed);
+		service.options.flags = 0;
+		serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+		c = dialogue_open(round, &seed);
+		service.options.flags = bed_below(&seed, 2) ? LB_POOL_PROXY : 0; /* only now, because a dialogue has no header */
+		apply();
+		pass(3);
+		if (!outlasts_outage(&c, flags, outage_ms)) {
+			pass_with_sweeps(160000);
+			assert_false(has_open_connection());
+			continue;
+		}
+		assert_true(has_open_connection());
+		dialogue_send(&c, CLIENT, TCP_ACK, 0);
+		pass_with_sweeps(600000);
+		assert_true(has_open_connection());
+		dialogue_send(&c, CLIENT, TCP_ACK, 10);
+		dialogue_send(&c, SERVER, TCP_ACK, 0);
+	}
 }
 
 /* Another service has the same server and source, and its clients want their replies. */
@@ -231,7 +297,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    CASE(no_new_connection_fails),
-	    CASE(ignored_data_ends_a_connection_after_five_minutes),
+	    CASE(connection_ends_after_its_last_retransmission),
+	    CASE(connection_outlasts_an_outage_as_its_server_does),
 	    CASE(datagrams_without_replies_hold_no_port),
 	    CASE(datagrams_without_replies_need_no_room),
 	};
