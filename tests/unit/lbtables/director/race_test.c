@@ -10,6 +10,8 @@
 #include "tests/unit/lbtables/director/forwarders.h"
 
 enum { INTERRUPT_US = 100 };
+/* A thread may lag by a step. After a quarter of a tick, its handshake would rightly lose a scarce port (lb_port_has_lapsed). */
+enum { STEP_NS = BED_SECOND / 4 };
 
 struct thread {
 	pthread_t id;
@@ -55,7 +57,7 @@ static bool advance(struct bed *bed, const struct thread *all)
 		earliest = now_ns && now_ns < earliest ? now_ns : earliest;
 	}
 	if (earliest == clock_ns)
-		clock_ns = bed->env.now_ns += BED_SECOND / 2;
+		clock_ns = bed->env.now_ns += STEP_NS;
 	return earliest != UINT64_MAX;
 }
 
