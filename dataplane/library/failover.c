@@ -96,22 +96,37 @@ static uint32_t rank_of(const struct mesh *mesh, const struct static_service *s,
 	return rank;
 }
 
-/* The first service that has it as a source deals its floating sources of that family to the nodes in turn. */
+/* Of the services with this source, the first with the most directors. A node does not know a service that it does not direct. */
+static const struct static_service *dealer_of(const struct mesh *mesh, struct ip_address source)
+{
+	const struct static_service *dealer = NULL;
+	uint32_t most = 0;
+
+	FOR_EACH_SERVICE (mesh, s) {
+		if (is_by_arp(s) || !mesh_sources_have(s->sources, s->source_count, source) || director_count(mesh, s) <= most)
+			continue;
+		dealer = s;
+		most = director_count(mesh, s);
+	}
+	return dealer;
+}
+
+/* That service deals its floating sources of a family to its directors in turn. */
 struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 {
+	const struct static_service *s;
+	uint32_t turn = 0;
+
 	if (mesh->node_count < 2 || !is_floating(mesh, address))
 		return (struct in_addr){0};
-	FOR_EACH_SERVICE (mesh, s) {
-		uint32_t turn = 0;
-
-		if (is_by_arp(s) || !mesh_sources_have(s->sources, s->source_count, address))
-			continue;
-		for (const struct ip_address *a = s->sources; !ip_address_equals(*a, address); a++)
-			turn += ip_address_is6(*a) == ip_address_is6(address) && is_floating(mesh, *a);
-		for (uint32_t i = 0; i < failover_node_count(mesh); i++)
-			if (directs(s, i) && rank_of(mesh, s, i) == turn % director_count(mesh, s))
-				return mesh->nodes[i].vtep;
-	}
+	s = dealer_of(mesh, address);
+	if (!s)
+		return (struct in_addr){0};
+	for (const struct ip_address *a = s->sources; !ip_address_equals(*a, address); a++)
+		turn += ip_address_is6(*a) == ip_address_is6(address) && is_floating(mesh, *a);
+	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
+		if (directs(s, i) && rank_of(mesh, s, i) == turn % director_count(mesh, s))
+			return mesh->nodes[i].vtep;
 	return (struct in_addr){0};
 }
 

@@ -144,6 +144,7 @@ LONGER = (
     "e2e/server_names_test.StaticNamesTest.test_answer_*",  # ClusterNamesTest
     "e2e/shortage_test",  # the unit tests named refused
     "e2e/slow_start_test.ClusterServersTest",  # ServersTest
+    "e2e/sources_test.ConstrainedTest",  # failover_test.EcmpTest
     "e2e/sources_test.EcmpTest",  # SourcesTest
     "e2e/survival_test.ClusterSurvivalTest",  # SurvivalTest
     "e2e/server_names_test.ClusterNamesTest.test_faults_*",  # the same in the other mode
