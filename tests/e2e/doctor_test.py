@@ -89,20 +89,18 @@ class DoctorTest(unittest.TestCase):
     def test_2_faults_and_their_cures(self):
         host, uplink = self.host, self.host.uplink
         self.lab.switch.run(f"ip link set {self.peer.name} mtu 1400")
-        host.run(f"set -e; echo 0 > /proc/sys/net/ipv4/conf/{uplink}/forwarding\n"
-                 f"tc filter add dev {uplink} ingress pref 7 protocol ip bpf da bytecode '{DROP_ECHO}'\n"
+        host.run(f"set -e; tc filter add dev {uplink} ingress pref 7 protocol ip bpf da bytecode '{DROP_ECHO}'\n"
                  "nft 'add table inet filter; add chain inet filter output { type filter hook output priority 0; };"
                  "add rule inet filter output udp dport 4789 drop'")
         with self.traffic():
             found = self.doctor()
         self.assertRegex(found["traffic"]["message"], "were lost between XDP and tc")
         self.assertRegex(found["path-mtu"]["message"], r"host2 .* carries 140[04] bytes and the tunnel sends 1500")
-        for check, level in (("path-mtu", "fault"), ("forwarding", "fault"), ("tc-filters", "warning"),
-                             ("tunnel", "warning")):
+        for check, level in (("path-mtu", "fault"), ("tc-filters", "warning"), ("tunnel", "warning")):
             self.assertEqual(found[check]["level"], level)
             host.run(found[check]["cure"])
         cured = wait_for(self.without_faults, 60, "the daemon follows the route's MTU")
-        self.assertEqual({"forwarding", "tc-filters", "tunnel"} & set(cured), set())
+        self.assertEqual({"tc-filters", "tunnel"} & set(cured), set())
 
     def test_3_a_silent_peer_and_no_daemon(self):
         host = self.host
@@ -111,6 +109,11 @@ class DoctorTest(unittest.TestCase):
         found = wait_for(lambda: self.doctor().get("tunnel"), 60, "the probes have missed the peer")
         self.assertRegex(found["message"], "host2 .* answers ping but no tunnel probe")
         host.kill_daemon()
+        host.run(f"echo 0 > /proc/sys/net/ipv4/conf/{host.uplink}/forwarding")  # a daemon would repair it within a second
+        found = self.doctor()["forwarding"]
+        self.assertEqual(found["level"], "fault")
+        host.run(found["cure"])
+        self.assertNotIn("forwarding", self.doctor())
         host.run(f"tc qdisc del dev {host.uplink} clsact")
         done = self.text()
         self.assertRegex(done.stdout, "fault +mode +Fairlead's tc filter is missing")
