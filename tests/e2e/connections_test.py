@@ -23,6 +23,7 @@ from lab import Lab, strays
 from lab.connections import STALL_S
 from lab.haproxy import HAProxy
 from lab.meshes import CONNECTIONS, PORT, SERVICE, VIP, Cluster, StaticMesh, found_cluster
+from lab.ports import give_to_kernel
 
 RESET = os.strerror(errno.ECONNRESET)
 IDLE = ("idle",)
@@ -131,6 +132,7 @@ class StaticTest(Case):
     def start(self, places, hosts=3, clients=1, ipv6=False, **options):
         """A lab of the test's own; returns its tasks."""
         self.lab = self.enterContext(Lab(hosts=hosts, clients=clients, ipv6=ipv6))
+        give_to_kernel(self.lab.client)
         self.mesh = StaticMesh(self.lab, places, **options)
         return self.mesh.tasks
 
@@ -228,10 +230,11 @@ class StaticTest(Case):
         task, = self.start([1], clients=2)
         first, last = 32768, 60999
         quiet = self.open(60, kinds=IDLE, source_ports=range(20000, 20060))
-        self.lab.client.run(f"echo '{first} {last}' > /proc/sys/net/ipv4/ip_local_port_range")
+        give_to_kernel(self.lab.client, (last + 1, 65535))
         used = self.lab.client.flows(f"{task.host.ip}:{PORT}", last - first + 1, parallel=32, ports=(first, last), timeout=100,
                                      wait_ms=1000 * STALL_S)
         self.assertEqual(used.errors, {})
+        give_to_kernel(self.lab.client, (first, last))
         with HAProxy(self.lab.client, [f"{host.ip}:{PORT}" for host in self.lab.hosts]) as proxy:
             self.assertEqual(proxy.load(self.lab.clients[1], 3000, {task.name}), {}, proxy.summary())
         self.assert_none(quiet.deaf(quiet.push), "quiet connections did not hear the server")

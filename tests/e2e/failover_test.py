@@ -123,7 +123,7 @@ class BadPeersTest(Balancers, unittest.TestCase):
         self.boot(other, self.mesh(limits={"flows": 1024}))
         self.addCleanup(other.fairlead, "detach")
         self.addCleanup(other.kill_daemon)
-        self.assertEqual(self.client.flows(f"{FRONT}:{ECHO}", 3000, udp=True, attempts=5, ports=(30000, 33000)).errors, {})
+        self.assertEqual(self.client.flows(f"{FRONT}:{ECHO}", 3000, udp=True, attempts=5, ports=(29000, 32000)).errors, {})
         self.wait_counted(other, 'sync_dropped_copies_total.*"table_full"')
         self.assertRegex(self.doctor(other), r"warning: .* [1-9]\d* for a full table")
         self.wait_counted(holder, 'failover_obstacle.*"dropped_copies"')

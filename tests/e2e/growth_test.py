@@ -15,6 +15,7 @@ from lab.servers import HTTP, LINES, Farm, service
 SERVICES, BACKENDS = 10, 10
 MIB_MAX, MIB_PER_CPU = 8, 0.2  # docs/limits.md
 FIRST_ENTRIES = 65536  # a connection takes two
+DISTINCT_FLOWS = 17500  # to each of two services; together they overfill the first table
 WAIT_S = 60
 
 
@@ -57,8 +58,9 @@ class GrowthTest(unittest.TestCase):
             self.assertEqual(client.flows(f"{host.ip}:{WEB}", FIRST_ENTRIES // 12).errors, {})
             wait_for(lambda: connections.open([host.ip], 2) and entries(host, "fl_conns") > FIRST_ENTRIES, WAIT_S, "the table grows")
             wait_for(lambda: "other" not in host.run("ls /sys/fs/bpf/fairlead").stdout, WAIT_S, "the old tables are gone")
-            for ports in (10000, 31999), (2000, 9999), (61000, 65535):  # the client's other sockets have those in between
-                self.assertEqual(client.flows(f"{host.ip}:{WEB + 1}", ports[1] - ports[0], ports=ports, timeout=WAIT_S).errors, {})
+            for published in WEB + 1, WEB + 2:
+                flows = client.flows(f"{host.ip}:{published}", DISTINCT_FLOWS, ports=(2000, 1999 + DISTINCT_FLOWS), timeout=WAIT_S)
+                self.assertEqual(flows.errors, {})
             verdict = connections.verdict()
             self.assertEqual(verdict.broken, [], verdict)
         used = next(line.split()[1] for line in host.fairlead("usage").splitlines() if line.startswith("conns"))

@@ -14,12 +14,13 @@ import socket
 import unittest
 import zlib
 
-from support import (KERNEL_PORTS, OWN_PORTS, Http, Lab, checksum_errors, connect, file_digest, make_socket,
+from support import (OWN_PORTS, Http, Lab, checksum_errors, connect, file_digest, make_socket,
                      send_until_answered, start_lab, wait_for)
 from lab.announced import filter_macs, wait_router_sends_to
 from lab.connections import Connections
 from lab.lab import KEY
 from lab.members import make_members
+from lab.ports import give_to_kernel
 from lab.servers import ECHO, GATEWAY_INSIDE, HTTP, LINES, VIP, Farm, Programs, service
 
 ONE_WAY = ("dr", "ipip", "gue")
@@ -42,7 +43,7 @@ class Stage:
             make_members(self.lab)
         self.lab.uplink_arguments = ("--uplink-mode", mode)
         self.node, self.client, self.farm = self.lab.host(1), self.lab.client, Farm(self.lab)
-        self.client.run(f"echo '{KERNEL_PORTS}' > /proc/sys/net/ipv4/ip_local_port_range")
+        give_to_kernel(self.client)
         self.node.run("cd /proc/sys/net/ipv4; echo 0 > ip_forward; echo 1 > conf/all/rp_filter")  # as distributions ship
         self.near, self.spare, self.far, self.inner = (self.farm.add(name, place).start() for name, place in (
             ("near", "link"), ("spare", "link"), ("far", "routed"), ("inner", "inner")))

@@ -17,6 +17,7 @@ import sys
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 from lab import CommandError, Lab, Task, namespace, wait_for  # noqa: E402,F401
 from lab.flows import too_many_lost  # noqa: E402
+from lab.ports import give_to_kernel  # noqa: E402
 from lab.tools import BUILD  # noqa: E402,F401
 
 WEB, ECHO = 8000, 7007  # published ports
@@ -28,7 +29,6 @@ TRIES_MAX = 200         # connections until one falls to a given task
 # Each socket gets a port that no other had: a port that comes back through another node is aliased in
 # the task's eyes, and chance would decide what a test sees. The kernel's own choices lie above.
 OWN_PORTS = itertools.cycle(range(2000, 32768))
-KERNEL_PORTS = "32768 65535"
 
 
 def start_lab(test_class, **options):
@@ -36,7 +36,7 @@ def start_lab(test_class, **options):
     lab = Lab(**options)
     test_class.addClassCleanup(lab.close)
     for client in lab.clients:
-        client.run(f"echo '{KERNEL_PORTS}' > /proc/sys/net/ipv4/ip_local_port_range")
+        give_to_kernel(client)
     return lab
 
 

@@ -14,6 +14,7 @@ from lab import manual, releases
 from lab.announced import wait_holder
 from lab.connections import Connections
 from lab.meshes import PORT as TASKS, SETTLE_S, VIP, VIP6, Cluster, found_cluster
+from lab.ports import give_to_kernel
 from lab.servers import ECHO, LINES, Farm, service
 from lasting_counters import METRICS, Counters
 
@@ -29,6 +30,7 @@ PROVOKED = (("icmp_unreachable",), ("fairlead_ipv6_packets_total", "icmp_unreach
 def lab_of(before, hosts=3, **options):
     with Lab(hosts=hosts, clients=1, watch_loops=False, **options) as lab:
         lab.uplink_arguments = ()  # as each build chooses
+        give_to_kernel(lab.client)
         for host in lab.hosts:
             host.use_build(before)
             host.engine.arguments = metrics_arguments(before)

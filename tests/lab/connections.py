@@ -18,6 +18,7 @@ import time
 
 from . import bundle
 from .namespace import inside
+from .ports import check_bindable
 from .waiting import wait_for
 
 PERIOD_S = 0.2  # between the questions of a talking connection
@@ -124,6 +125,8 @@ class Connections:
         Opens connections to the addresses in turn, and returns them when all are answered. Each round of addresses takes the
         next of the kinds, and the next of the source ports, if given.
         """
+        if source_ports:
+            check_bindable(self._machine, min(source_ports), max(source_ports))
         plan = [(addresses[i % len(addresses)], kinds[i // len(addresses) % len(kinds)],
                  source_ports[i // len(addresses)] if source_ports else 0) for i in range(count)]
         opened = self.start(plan)

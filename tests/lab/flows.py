@@ -3,6 +3,8 @@
 import dataclasses
 import json
 
+from .ports import check_bindable
+
 
 @dataclasses.dataclass
 class Flows:
@@ -40,6 +42,8 @@ def run_flows(machine, target, count, udp=False, parallel=256, sources=None, por
     were answered only when asked again, these are an error, too: "lost". rate: new flows a second at most.
     seconds: no flow starts later. closer: "server", "client" or "half"; each answer is then checked against its request.
     """
+    if ports and not sources:  # the kernel gives no socket one of the sources
+        check_bindable(machine, *ports)
     command = [machine.lab.tools / "flows", "-n", count, "-c", parallel, "-t", timeout, "-a", attempts,
                "-w", wait_ms, "-g", path, "-r", rate, "-d", seconds, "-e", closer]
     command += ["-u"] if udp else []

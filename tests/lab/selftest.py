@@ -14,6 +14,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
 from lab import Lab, cleanup, loop_watch, wait_for  # noqa: E402
+from lab.ports import give_to_kernel  # noqa: E402
 
 CHILD = f"""
 import os, sys, time
@@ -118,6 +119,13 @@ class LabTest(unittest.TestCase):
         self.assertEqual(flows.errors, {"refused": 10})
         udp = self.lab.host(2).flows(f"{self.echo.address}:53", 500, udp=True, attempts=3, wait_ms=300)
         self.assertEqual(udp.answers, {"echo": 500})
+
+    def test_flows_bind_none_of_the_kernels_ports(self):
+        host, target = self.lab.host(1), f"{self.web1.address}:80"
+        give_to_kernel(host)
+        self.assertEqual(host.flows(target, 10, ports=(32758, 32767)).answers, {"web1": 10})
+        with self.assertRaisesRegex(ValueError, "ports 32759 to 32768 overlap the kernel's, 32768 to 65535"):
+            host.flows(target, 10, ports=(32759, 32768))
 
     def test_files_both_ways(self):
         digest = self.lab.blob("4m", 4)
