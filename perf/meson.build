@@ -54,7 +54,7 @@ install_data('all.py', 'balancers.py', 'cluster.py', 'compare.py', 'contenders.p
   'figures.py', 'links.py', 'needs.py', 'overlay.py', 'pages.py', 'servers.py', 'versus.py', install_dir: bench_scripts)
 install_subdir('e2e', install_dir: bench_scripts, exclude_directories: '__pycache__')
 foreach module : ['__init__', 'bundle', 'capture', 'cleanup', 'daemon', 'dockercli', 'engine', 'flows', 'group', 'host', 'image',
-    'lab', 'loop_watch', 'machine', 'namespace', 'overlays', 'screen', 'servers', 'stats', 'task', 'tools', 'waiting']
+    'lab', 'loop_watch', 'machine', 'namespace', 'overlays', 'ports', 'screen', 'servers', 'stats', 'task', 'tools', 'waiting']
   install_data('../tests/lab' / module + '.py', install_dir: bench_scripts / 'lab')
 endforeach
 bench_helper = {'install': true, 'install_dir': bench_libexec}
