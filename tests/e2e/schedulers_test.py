@@ -35,8 +35,12 @@ class SchedulersTest(unittest.TestCase):
         self.mesh.options = options
         self.mesh.reload(backends or self.mesh.tasks)
 
-    def open(self, count):
+    def open_at_once(self, count):
         return self.connections.open(self.mesh.addresses, count, kinds=("idle",))
+
+    def open(self, count):
+        """Few at a time: the load that a SYN carries to the second node lacks the SYNs that are under way with it."""
+        return [connection for first in range(0, count, TASKS) for connection in self.open_at_once(min(TASKS, count - first))]
 
     def assert_even(self, counts, expected, delta=5):
         for task, share in zip(self.mesh.tasks, expected):
@@ -44,7 +48,7 @@ class SchedulersTest(unittest.TestCase):
 
     def test_lc_evens_out_the_open_connections(self):
         self.balance(scheduler="lc")
-        opened = self.open(OPEN)
+        opened = self.open_at_once(OPEN // 2) + self.open(OPEN // 2)
         self.assert_even(by_task(opened), [OPEN // TASKS] * TASKS)
         self.connections.close([connection for connection in opened if connection.task[0] == "line1"])
         self.assertGreater(by_task(self.open(OPEN // TASKS))["line1"], 45, "the hash gives it 20, two candidates 80")
