@@ -15,6 +15,7 @@ enum {
 	LB_TICKS_LAG = 64,        /* by which a reply's entry may be behind its client's (lb_note.h) */
 	LB_TICKS_ABANDONED = 113, /* two minutes: Linux has given up a closed socket's FIN */
 	LB_TICKS_GIVEN_UP = 140,  /* 150 s: Linux waits 120 s at most between two retransmissions, and its timer may be late */
+	LB_TICKS_RETRIES = 864,   /* over 924.6 s, for which Linux retransmits data with the default of tcp_retries2 */
 	LB_TICKS_REPEATED = 4,    /* so long after its first unanswered data, a server's packet is a retransmission */
 };
 

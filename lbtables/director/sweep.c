@@ -75,16 +75,18 @@ static void expire(struct lb_env *env, uint32_t index, uint64_t word)
 
 /*
  * A connection counts as reset once its server has stopped retransmitting to a silent client. Until then the client may return.
- * Behind ECMP its ACKs may pass another node, so there only a want of ports ends it.
+ * The outage may hide retransmissions from the node, so data gets all the time that Linux gives it.
+ * Behind ECMP the client's ACKs may pass another node, so there only a want of ports ends the connection.
  */
 static bool end_if_abandoned(struct lb_env *env, uint32_t index, uint64_t word, uint32_t now)
 {
+	const int32_t patience = word & LB_CONN_FIN_SERVER ? LB_TICKS_GIVEN_UP : LB_TICKS_RETRIES;
 	const uint64_t reset = lb_conn_next(word, now, LB_CONN_RESET);
 	struct entry client, reply;
 
 	if (LB_ONCE(env->tables->director->awaits) && !(lb_conn_options(env, word) & LB_POOL_BY_ARP))
 		return false;
-	if (lb_conn_idle(word, now) < LB_TICKS_GIVEN_UP || !read_open(env, index, word, &client, &reply))
+	if (lb_conn_idle(word, now) < patience || !read_open(env, index, word, &client, &reply))
 		return false;
 	if (!lb_conn_ignored_for(word, reply.conn.word, now) || lb_conn_idle(reply.conn.word, now) < LB_TICKS_GIVEN_UP)
 		return false;

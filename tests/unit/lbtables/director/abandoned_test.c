@@ -154,12 +154,12 @@ static struct dialogue open_and_ignore(uint32_t n, uint8_t flags, uint16_t paylo
 	return c;
 }
 
-static void connection_ends_after_its_last_retransmission(void **state)
+static void connection_ends_when_its_server_has_given_up(void **state)
 {
 	(void)state;
 	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
 	open_and_ignore(1, TCP_ACK, 10);
-	pass(145);
+	pass(GIVES_UP_MS / 1000 - 20);
 	assert_int_equal(active(), 1);
 	pass(10);
 	assert_int_equal(active(), 0);
@@ -183,9 +183,13 @@ static void pass_with_sweeps(uint32_t ms)
 		dialogue_pace(10);
 }
 
-/* The server sends as Linux does, with a timer that may be late by an eighth. False: it has given up before the outage ended. */
+/*
+ * The server sends as Linux does, with a timer that may be late by an eighth. The outage may also keep retransmitted data from
+ * the node, once that has seen the first ones. False: the server has given up before the outage ended.
+ */
 static bool outlasts_outage(struct dialogue *c, uint8_t flags, uint32_t outage_ms)
 {
+	const uint32_t lost_quarters = flags & TCP_FIN ? 0 : bed_below(&seed, 5);
 	uint32_t timeout_ms = 200 + bed_below(&seed, 300), passed_ms = 0;
 
 	assert_true(dialogue_try(c, SERVER, flags, 10));
@@ -196,7 +200,8 @@ static bool outlasts_outage(struct dialogue *c, uint8_t flags, uint32_t outage_m
 		if (passed_ms > GIVES_UP_MS)
 			return false;
 		pass_with_sweeps(wait_ms);
-		assert_true(dialogue_try(c, SERVER, flags, 10));
+		if (passed_ms < 30000 || passed_ms >= outage_ms || bed_below(&seed, 4) >= lost_quarters)
+			assert_true(dialogue_try(c, SERVER, flags, 10));
 		timeout_ms = timeout_ms < 60000 ? 2 * timeout_ms : 120000;
 	}
 	return true;
@@ -297,7 +302,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    CASE(no_new_connection_fails),
-	    CASE(connection_ends_after_its_last_retransmission),
+	    CASE(connection_ends_when_its_server_has_given_up),
 	    CASE(connection_outlasts_an_outage_as_its_server_does),
 	    CASE(datagrams_without_replies_hold_no_port),
 	    CASE(datagrams_without_replies_need_no_room),
