@@ -153,6 +153,8 @@ uint8_t mesh_parts_families(const struct dp_mesh *mesh, const struct dp_service 
 {
 	uint8_t families = 0;
 
+	if (service->is_reply_only)
+		return balancing_families(&service->balancing, mesh->families);
 	for (uint32_t i = 0; i < service->port_count; i++)
 		families |= dp_port_families(mesh, service, &service->ports[i]);
 	return families;

@@ -80,18 +80,43 @@ static int try_whole(const struct director *d, struct mesh *mesh, uint32_t first
 	return check_own_capacity(d, mesh, error);
 }
 
+/* A proposal can deal shared sources anew, also those of the services that it leaves alone. */
+static void warn_of_others(const struct director *d, const struct mesh *mesh, uint32_t first, json_t *entry)
+{
+	for (const struct static_service *s = mesh->services; s < mesh->services + first; s++) {
+		const struct static_service *running = mesh_find_service(d->mesh, s->name);
+		const char *gap = failover_sharing_gap(mesh, s);
+		struct error warning;
+
+		if (!gap || (running && failover_sharing_gap(d->mesh, running) == gap))
+			continue;
+		error_set(&warning, 0, "service %s: its connections would no longer survive the loss of a node, because %s",
+			  s->name, gap);
+		note(entry, "warning", &warning);
+		return;
+	}
+}
+
 static void try_services(const struct director *d, struct mesh *mesh, uint32_t first, json_t *services)
 {
 	struct error error;
 	const int err = try_whole(d, mesh, first, &error);
+	json_t *taken = NULL;
 
 	mesh->naming = MESH_UNNAMED;
 	for (uint32_t i = first; i < mesh->service_count; i++) {
-		json_t *entry = entry_of(services, mesh->services[i].name);
+		json_t *entry;
 
+		if (mesh->services[i].is_reply_only)
+			continue;
+		entry = entry_of(services, mesh->services[i].name);
 		if (err || try_service(d, mesh, &mesh->services[i], entry, &error))
 			note(entry, "refusal", &error);
+		else
+			taken = entry;
 	}
+	if (taken)
+		warn_of_others(d, mesh, first, taken);
 }
 
 /* As `fairleadd --check` does for a file. The proposed pools come after those that they leave alone. */
@@ -101,7 +126,6 @@ static void try_proposal(struct director *d, const Fl__Survey *question, json_t 
 	AUTO_JSON json_t *names = json_object();
 	struct pool *proposed = all + d->pool_count;
 	struct mesh mesh = {0};
-	uint32_t first = 0;
 
 	if (!all)
 		return;
@@ -115,14 +139,11 @@ static void try_proposal(struct director *d, const Fl__Survey *question, json_t 
 		if (proposed[i].file)
 			json_object_set_new(names, proposed[i].file->services->name, json_true());
 	}
-	for (size_t i = 0; i < d->pool_count; i++) {
+	for (size_t i = 0; i < d->pool_count; i++)
 		if (d->pools[i].file && !json_object_get(names, d->pools[i].file->services->name))
 			all[i] = d->pools[i];
-		if (all[i].is_directed)
-			first++;
-	}
 	if (!pools_compose(d, all, d->pool_count + question->n_proposal, &mesh))
-		try_services(d, &mesh, first, services);
+		try_services(d, &mesh, proposed->service, services);
 	pools_decompose(&mesh);
 	for (size_t i = 0; i < question->n_proposal; i++)
 		mesh_free(proposed[i].file);
@@ -185,7 +206,7 @@ static void list_servers(const struct director *d, const char *only, json_t *ser
 	mesh_apply_write_names(d->setup.mesh);
 	names = names_load(d->setup.run_dir);
 	for (uint32_t i = 0; i < d->mesh->service_count; i++)
-		if (!*only || !strcmp(only, d->mesh->services[i].name))
+		if (!d->mesh->services[i].is_reply_only && (!*only || !strcmp(only, d->mesh->services[i].name)))
 			json_object_set_new(entry_of(services, d->mesh->services[i].name), "servers", json_array());
 	if (!server_list_read(&list, view, names, d->setup.run_dir))
 		add_rows(d, &list, services);
@@ -261,7 +282,7 @@ static void tell_of_pools(const struct director *d, const Fl__Survey *question, 
 		json_t *problems = supervisor_problems(d->supervisor, i);
 		json_t *entry;
 
-		if (!problems)
+		if (!problems || d->mesh->services[i].is_reply_only)
 			continue;
 		entry = entry_of(services, d->mesh->services[i].name);
 		json_object_set(entry, "problem", json_array_get(problems, 0));

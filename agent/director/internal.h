@@ -15,7 +15,9 @@ struct pool {
 	struct mesh *file;    /* with its only service. NULL: this release cannot read it */
 	bool is_directed;     /* by this node */
 	bool is_proposed;     /* so the leader has yet to choose its copiers */
-	uint32_t service;     /* if is_directed: its index in the mesh of pools_compose */
+	bool is_reply_only;   /* as in struct static_service; pools_compose sets it and the next two */
+	uint32_t group;       /* of the services that share floating sources; 0: it is in none */
+	uint32_t service;     /* if is_directed or is_reply_only: its index in the mesh */
 	uint64_t leaves_at;   /* the leader has dropped this director, which goes on until then; 0: it has not */
 	struct error problem; /* why there is no file */
 };
@@ -63,15 +65,27 @@ void director_end_overrides(struct director *d, const struct overrides *decided)
 
 /* pools.c */
 bool pool_is_directed_by(const Fl__MeshPool *told, const char *node_id);
+bool pool_is_copied_by(const Fl__MeshPool *told, const char *node_id);
 /* Sets file, or problem. */
 void pool_read(struct pool *pool);
-/* Makes a mesh of the pools that this node directs, in their order, with their directors as its nodes. It borrows the services'
- * arrays, and until the state changes the nodes' addresses. The last pool has the settings. */
+/* Makes a mesh of the pools that this node directs and the others of their groups, in their order, with their directors as its
+ * nodes. It borrows the services' arrays, and until the state changes the nodes' addresses. The last pool has the settings. */
 int pools_compose(const struct director *d, struct pool *pools, size_t count, struct mesh *mesh);
 void pools_decompose(struct mesh *mesh);
 /* Brings pools and mesh to the state. -EAGAIN: as for supervisor_follow. */
 int pools_follow(struct director *d);
 void pools_clear(struct director *d);
+
+/* source_groups.c */
+struct source_groups {
+	bool has[MESH_FLOATING_MAX + 1]; /* by pool.group */
+};
+/* Sets each pool's group. */
+void source_groups_find(struct pool *pools, size_t count, const struct mesh *settings);
+/* Those in which a node copies the flows of a service. */
+struct source_groups source_groups_of(const struct pool *pools, size_t count, const char *node_id);
+/* Can the nodes of each group copy flows to each other, without any node getting too many peers? */
+bool source_groups_fit(const struct mesh_state *state, const struct pool *pools, size_t count);
 
 /* plan.c */
 void director_plan(void *director, struct dp_plan *plan);

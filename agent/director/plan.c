@@ -51,6 +51,8 @@ static void add_own_addresses(const struct mesh *mesh, struct dp_plan *plan)
 	for (const struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		const struct balancing *o = &s->balancing;
 
+		if (s->is_reply_only)
+			continue;
 		for (uint32_t i = 0; !o->announce && i < o->address_count; i++)
 			if (!is_a_nodes(plan, vias, vias6, ip_address_of4((struct in_addr){o->addresses_be[i]})))
 				dp_plan_add_address(plan, (struct in_addr){o->addresses_be[i]});
@@ -60,7 +62,7 @@ static void add_own_addresses(const struct mesh *mesh, struct dp_plan *plan)
 	}
 }
 
-/* Returns the services that this node directs, in the order of the pools. */
+/* Returns the services of the node's mesh, in the order of the pools. */
 static const struct dp_service *plan_pools(struct director *d, struct dp_plan *plan)
 {
 	struct dp_service *all = plan->services, *pools = dp_plan_take(plan, d->mesh->service_count, sizeof(*pools));
@@ -145,10 +147,11 @@ static struct dp_service join(struct dp_service servers, const struct dp_service
 	servers.backend_count = tasks->backend_count;
 	servers.given = tasks->given;
 	servers.task_share = (uint16_t)share;
+	servers.is_reply_only = false;
 	return servers;
 }
 
-/* The plan begins with the state's services. A node that does not direct one keeps it only for its tasks. */
+/* The plan begins with the state's services. A node that does not direct one keeps it only for its tasks and its replies. */
 static void add_pools(struct director *d, struct dp_plan *plan)
 {
 	const struct dp_service *directed = d->supervisor ? plan_pools(d, plan) : NULL;
@@ -166,11 +169,11 @@ static void add_pools(struct director *d, struct dp_plan *plan)
 		}
 		if (has_tasks(&s))
 			add_ways_in(d, pool, &s.balancing, plan);
-		if (pool->is_directed) {
+		if (pool->is_directed || pool->is_reply_only) {
 			struct dp_service servers = directed[pool->service];
 
 			if (has_tasks(&s))
-				servers = join(servers, &s, pool->told->task_share);
+				servers = join(servers, &s, pool->is_directed ? pool->told->task_share : BALANCING_SHARE_ALL);
 			servers.is_handed_over = pool->leaves_at;
 			plan->services[kept++] = servers;
 		} else if (has_tasks(&s)) {
@@ -186,7 +189,7 @@ static void add_pools(struct director *d, struct dp_plan *plan)
 static bool is_directed_at(const struct mesh *mesh, struct ip_address address)
 {
 	for (uint32_t i = 0; i < mesh->service_count; i++)
-		if (static_names_address(&mesh->services[i], address))
+		if (!mesh->services[i].is_reply_only && static_names_address(&mesh->services[i], address))
 			return true;
 	return false;
 }

@@ -181,6 +181,11 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	row->inactive = inactive > 0 ? (uint32_t)inactive : 0;
 	if (row->entry.state == LB_SERVER_REMOVED)
 		return;
+	if (!pool->ports) {
+		row->state = "reply-only";
+		row->usable = false;
+		return;
+	}
 	row->known = known;
 	row->outlier = outlier_report_find(&list->outliers, row->service, real, port);
 	if (row->outlier && row->outlier->ejected && row->entry.state == LB_SERVER_FAILED)

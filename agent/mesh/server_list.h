@@ -16,12 +16,12 @@ enum { SERVER_NAME_SIZE = IP_ENDPOINT_SIZE, SERVER_SERVICE_SIZE = 64 };
 struct server_row {
 	uint32_t id;
 	struct lb_server entry;
-	const char *service;               /* "": the service has been removed */
+	const char *service;               /* "": the service has been removed, or has no port here */
 	char name[SERVER_NAME_SIZE];       /* ADDRESS or ADDRESS:PORT, as in the mesh file */
 	struct ip_address address;         /* likewise */
 	struct ip_address real;            /* as in the tables */
 	struct ip_address gateway, source; /* of its route; the gateway may be the server */
-	/* "active", "drain", "failed", "ejected", "standby", "down", "removed" or "no-route" */
+	/* "active", "drain", "failed", "ejected", "standby", "down", "removed", "no-route" or "reply-only" */
 	const char *state;
 	bool usable; /* it takes new connections */
 	bool backup;
@@ -39,7 +39,7 @@ struct server_row {
 struct server_pool {
 	char service[SERVER_SERVICE_SIZE];
 	uint32_t first, count;
-	uint32_t ports;     /* published ones, each once whatever its addresses; 0: it has only removed servers */
+	uint32_t ports;     /* published ones, each once whatever its addresses; 0: the node takes no clients for it */
 	uint32_t last_port; /* the highest one's lb_port_index */
 	bool tcp, udp;
 	bool ipv6;                   /* it is published for IPv6 clients */

@@ -111,7 +111,7 @@ static int take_services(struct supervisor *s, const struct mesh *configured)
 	int err = 0;
 
 	for (uint32_t i = 0; i < configured->service_count; i++) {
-		if (s->services[i].configured.owners != configured->services[i].owners)
+		if (!supervised_has(&s->services[i], &configured->services[i]))
 			s->has_new_servers = true;
 		if (supervised_take(s, i, &configured->services[i]))
 			err = -ENOMEM;

@@ -50,6 +50,8 @@ static inline void supervisor_log(const struct supervisor *s, const char *line)
 	s->options.log(s->options.context, line);
 }
 
+/* Is that the configuration which the service has taken? Its nodes may differ. */
+bool supervised_has(const struct supervised *service, const struct static_service *configured);
 /* service.c. index: in s->mesh. Both return 0 or -ENOMEM, and the service then stays due. */
 int supervised_take(struct supervisor *s, uint32_t index, const struct static_service *configured);
 int supervised_derive(struct supervisor *s, uint32_t index);

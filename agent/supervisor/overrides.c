@@ -287,6 +287,8 @@ static int select_everywhere(const struct selection *meant, const struct mesh *m
 	bool is_found = false;
 
 	for (uint32_t s = 0; s < mesh->service_count; s++) {
+		if (mesh->services[s].is_reply_only)
+			continue;
 		for (uint32_t i = 0; (b = entry_at(&mesh->services[s], i)); i++) {
 			if (!is_selected(meant, &mesh->services[s], b))
 				continue;
@@ -331,6 +333,8 @@ int overrides_select(const struct mesh *mesh, const char *service, const char *b
 	const struct static_service *only = service ? mesh_find_service(mesh, service) : NULL;
 	struct selection meant = {.text = backend, .visit = visit, .context = context};
 
+	if (only && only->is_reply_only)
+		return error_set(error, -ENOENT, "this node does not direct service %s; see: fairlead server ls", only->name);
 	if (service && !only)
 		return error_set(error, -ENOENT, "no service is called \"%s\"; see: fairlead services", json_shown(service).text);
 	if (!host_port_parse(backend, &meant.at))

@@ -53,14 +53,21 @@ static int list_entries(struct supervised *service, struct static_service *in_fo
 	return 0;
 }
 
+bool supervised_has(const struct supervised *service, const struct static_service *configured)
+{
+	return service->configured.owners == configured->owners && service->configured.is_reply_only == configured->is_reply_only;
+}
+
 int supervised_take(struct supervisor *s, uint32_t index, const struct static_service *configured)
 {
 	struct static_service *in_force = &s->mesh->services[index];
 	struct supervised *service = &s->services[index];
 
-	if (service->configured.owners == configured->owners && !service->is_due) {
+	if (supervised_has(service, configured) && !service->is_due) {
 		in_force->idle_nodes = configured->idle_nodes;
+		in_force->replying_nodes = configured->replying_nodes;
 		in_force->has_spares = configured->has_spares;
+		in_force->has_stray_source = configured->has_stray_source;
 		return 0;
 	}
 	retire_backends(service, in_force);
@@ -189,6 +196,13 @@ static void drop_checks(struct static_service *in_force)
 		in_force->named[i].check = NULL;
 }
 
+/* The servers may admit no checks from a node that does not direct them. */
+static void leave_to_directors(struct supervised *service, struct static_service *in_force)
+{
+	service->cannot_check = false;
+	drop_checks(in_force);
+}
+
 /* Other nodes may take what this one cannot, so it applies the rest. The data plane copes with a missing route by itself. */
 static void leave_out_unfit(const struct supervisor *s, uint32_t index, struct warnings *warnings)
 {
@@ -295,11 +309,13 @@ int supervised_derive(struct supervisor *s, uint32_t index)
 	if (list_entries(service, in_force))
 		return -ENOMEM;
 	json_decref(steal_ptr(&service->problems));
-	if (in_cluster)
+	if (in_force->is_reply_only)
+		leave_to_directors(service, in_force);
+	else if (in_cluster)
 		leave_out_unfit(s, index, &warnings);
 	if (in_force->named_count)
 		add_servers_of_names(s, index, &warnings);
-	if (in_cluster && !service->cannot_check)
+	if (in_cluster && !service->cannot_check && !in_force->is_reply_only)
 		warn_of_the_rest(s, index, &warnings);
 	overrides_apply_to_service(&s->overrides, s->mesh, in_force);
 	mark_failed(s, index);

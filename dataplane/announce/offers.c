@@ -55,6 +55,8 @@ static void collect_service(struct offers *to, struct pinned_announce pinned, co
 {
 	const bool named = names_addresses(&s->balancing);
 
+	if (s->is_reply_only)
+		return;
 	for (struct offer offer = offer_of(list, s); offer.entry < (uint16_t)pinned.table->count; offer.entry++) {
 		const struct ip_address address = pinned_announce_address(pinned, offer.entry);
 

@@ -320,6 +320,16 @@ static struct dp_backend backend_of(const struct mesh *mesh, const struct static
 	return out;
 }
 
+/* The directors announce the service, and judge its servers. */
+static void make_reply_only(struct dp_service *s)
+{
+	s->is_reply_only = true;
+	s->port_count = 0;
+	s->balancing.announce = BALANCING_ANNOUNCE_NONE;
+	s->balancing.eject_after = s->balancing.eject_s = 0;
+	s->balancing.slow_start_s = 0;
+}
+
 void static_add_service(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_plan *plan)
 {
 	const uint32_t count = from->has_servers ? 0 : from->backend_count;
@@ -341,6 +351,8 @@ void static_add_service(const struct mesh *mesh, const struct host *host, const 
 		backends[i] = backend_of(mesh, &from->backends[i]);
 	if (from->has_servers)
 		add_servers(mesh, host, from, to, plan);
+	if (from->is_reply_only)
+		make_reply_only(to);
 }
 
 /* A key without nodes means that other balancers run the same file. */

@@ -86,17 +86,25 @@ uint32_t failover_idle_peers(const struct mesh *mesh, const struct static_servic
 	return idle;
 }
 
-/* Among the service's directors. By VTEP, so that the order of the list does not matter. */
+static bool only_replies(const struct static_service *s, uint32_t node)
+{
+	return node < 32 && s->replying_nodes >> node & 1;
+}
+
+/* The service's directors come before the nodes that only reply. By VTEP, so that the order of the list does not matter. */
 static uint32_t rank_of(const struct mesh *mesh, const struct static_service *s, uint32_t node)
 {
-	uint32_t rank = 0;
+	uint32_t rank = directs(s, node) ? 0 : director_count(mesh, s);
 
-	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
-		rank += directs(s, i) && ntohl(mesh->nodes[i].vtep.s_addr) < ntohl(mesh->nodes[node].vtep.s_addr);
+	for (uint32_t i = 0; i < failover_node_count(mesh); i++) {
+		const bool is_alike = directs(s, node) ? directs(s, i) : only_replies(s, i);
+
+		rank += is_alike && ntohl(mesh->nodes[i].vtep.s_addr) < ntohl(mesh->nodes[node].vtep.s_addr);
+	}
 	return rank;
 }
 
-/* Of the services with this source, the first with the most directors. A node does not know a service that it does not direct. */
+/* Of the services with this source, the first with the most directors. */
 static const struct static_service *dealer_of(const struct mesh *mesh, struct ip_address source)
 {
 	const struct static_service *dealer = NULL;
@@ -111,7 +119,7 @@ static const struct static_service *dealer_of(const struct mesh *mesh, struct ip
 	return dealer;
 }
 
-/* That service deals its floating sources of a family to its directors in turn. */
+/* That service deals its floating sources of a family in turn to the nodes that have its flows. */
 struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 {
 	const struct static_service *s;
@@ -124,8 +132,9 @@ struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 		return (struct in_addr){0};
 	for (const struct ip_address *a = s->sources; !ip_address_equals(*a, address); a++)
 		turn += ip_address_is6(*a) == ip_address_is6(address) && is_floating(mesh, *a);
+	turn %= director_count(mesh, s) + (uint32_t)__builtin_popcount(s->replying_nodes);
 	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
-		if (directs(s, i) && rank_of(mesh, s, i) == turn % director_count(mesh, s))
+		if ((directs(s, i) || only_replies(s, i)) && rank_of(mesh, s, i) == turn)
 			return mesh->nodes[i].vtep;
 	return (struct in_addr){0};
 }
@@ -211,24 +220,44 @@ static bool is_left_to_keepalived(const struct mesh *mesh, struct ip_address add
 	return is_vip(mesh, address);
 }
 
-/* Does every node have a source in each of these families, and do all sources move? */
-static bool has_moving_sources(const struct mesh *mesh, const struct static_service *s, uint8_t families)
+static bool has_fixed_source(const struct mesh *mesh, const struct static_service *s)
 {
+	for (const struct ip_address *a = s->sources; a && a < s->sources + s->source_count; a++)
+		if (!is_left_to_keepalived(mesh, *a) && !failover_moves_source(mesh, s, *a))
+			return true;
+	return false;
+}
+
+/* Does one of its directors have no source in a family of its fullnat servers? */
+static bool lacks_source(const struct mesh *mesh, const struct static_service *s)
+{
+	const uint8_t families = families_by(mesh, s, LB_FORWARD_FULLNAT, LB_FORWARD_FULLNAT);
 	uint8_t found[DP_SYNC_NODES_MAX] = {0};
 
 	for (const struct ip_address *a = s->sources; a && a < s->sources + s->source_count; a++) {
 		const struct in_addr home = failover_home(mesh, *a);
 
-		if (!is_left_to_keepalived(mesh, *a) && !failover_moves_source(mesh, s, *a))
-			return false;
 		for (uint32_t i = 0; i < failover_node_count(mesh); i++)
 			if (!home.s_addr || home.s_addr == mesh->nodes[i].vtep.s_addr)
 				found[i] |= mesh_family_of(*a);
 	}
 	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
 		if (directs(s, i) && families & ~found[i])
-			return false;
-	return true;
+			return true;
+	return false;
+}
+
+const char *failover_sharing_gap(const struct mesh *mesh, const struct static_service *s)
+{
+	if (!failover_sync_port(mesh))
+		return NULL;
+	if (s->has_stray_source)
+		return "it shares a source with a service of other directors, and more than 16 nodes direct; "
+		       "give each its own \"floating\" addresses";
+	if (s->replying_nodes && lacks_source(mesh, s))
+		return "it shares sources with a service of other directors, and one of its own gets none; "
+		       "give both the same \"sources\", with a \"floating\" address for each node of either";
+	return NULL;
 }
 
 static bool has_loopback_server(const struct static_service *s)
@@ -286,7 +315,7 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	const bool hashes = s->balancing.scheduler == BALANCING_MH || s->balancing.scheduler == BALANCING_SH;
 	const bool is_adopted = hashes && !fullnat && !moves_from_loopback;
 
-	if (!mesh->has_key || mesh->node_count == 1)
+	if (!mesh->has_key || mesh->node_count == 1 || s->is_reply_only)
 		return NULL;
 	/* To its node's peers it is a removed server, which keeps only TCP connections. */
 	if (moves_from_loopback && (has_udp_port(s) || s->balancing.affinity_s))
@@ -314,7 +343,9 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	if (!failover_sync_port(mesh))
 		return "no other node has their flows; "
 		       "list 2 to 16 balancers in \"nodes\", or in a cluster choose them by \"constraints\"";
-	if (!has_moving_sources(mesh, s, fullnat)) {
+	if (failover_sharing_gap(mesh, s))
+		return failover_sharing_gap(mesh, s);
+	if (has_fixed_source(mesh, s) || lacks_source(mesh, s)) {
 		if (is_by_arp(s))
 			return "fullnat's source stays behind; set \"sources\" to the service's address or a \"floating\" one";
 		return "fullnat's source stays behind; set \"sources\" to a \"floating\" address for each node";

@@ -8,7 +8,7 @@
 uint32_t failover_node_count(const struct mesh *mesh);
 /* 0: the nodes copy no flows. */
 uint16_t failover_sync_port(const struct mesh *mesh);
-/* A bit for each of the other nodes, in their order, that does not copy the service's flows. */
+/* A bit for each of the other nodes, in their order, that is no director with the service's flows. */
 uint32_t failover_idle_peers(const struct mesh *mesh, const struct static_service *service);
 /* Do the nodes announce this source by ARP? */
 bool failover_floats(const struct mesh *mesh, struct ip_address source);
@@ -24,4 +24,6 @@ int failover_check(const struct mesh *mesh, struct error *error);
 int failover_check_sources(const struct mesh *mesh, const struct static_service *service, struct error *error);
 /* Why the service's connections would not survive the loss of a node, and the cure. NULL: they would, or the node is alone. */
 const char *failover_gap(const struct mesh *mesh, const struct static_service *service);
+/* The part of it that another service's sources or directors can cause. It holds for a reply-only service too. */
+const char *failover_sharing_gap(const struct mesh *mesh, const struct static_service *service);
 #endif

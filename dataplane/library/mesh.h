@@ -102,9 +102,12 @@ struct static_service {
 	char *check_text;
 	struct static_backend *named; /* only in force: the entries with a name, which `backends` then lacks */
 	uint32_t named_count;
-	uint32_t idle_nodes; /* a bit for each of the first nodes that does not copy its flows */
-	bool has_spares;     /* some of its directors do not */
-	uint32_t *owners;    /* how many meshes share its arrays; NULL: one */
+	uint32_t idle_nodes;     /* a bit for each of the first nodes that is no director with copies of its flows */
+	uint32_t replying_nodes; /* those of them that have the copies all the same, because they may hold one of its sources */
+	bool has_spares;         /* some of its directors have no copies */
+	bool has_stray_source;   /* a node without the copies may hold one of its sources */
+	bool is_reply_only;      /* this node does not direct it: it takes no clients and checks no servers, but passes replies */
+	uint32_t *owners;        /* how many meshes share its arrays; NULL: one */
 };
 
 /* How messages begin (position.h). */

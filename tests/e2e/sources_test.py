@@ -5,7 +5,6 @@ import json
 import signal
 import unittest
 
-from balancers import Cluster
 from failover import FRONT, SOURCES, Balancers, in_both
 from premises import FAMILIES, WAIT_S
 from support import wait_for
@@ -78,25 +77,6 @@ class EcmpTest(Balancers, unittest.TestCase):
         for server in self.farm.servers:
             server.run("ip neighbour flush all")
         self.judge(made)
-
-
-class ConstrainedTest(Cluster, unittest.TestCase):
-    def test_services_with_other_directors_share_the_nodes_sources(self):
-        """Each service is constrained in turn, because their order in a cluster is random."""
-        ports = {"a": 8000, "b": 8001}
-
-        def held():
-            return [[address for address, row in announced(host).items() if row["state"] == "holder"] for host in self.lab.hosts]
-
-        for constrained in ports:
-            keys = {constrained: {"constraints": ["node.hostname!=host1"]}}
-            self.apply([self.web(name=name, port=port, sources=SOURCES, **keys.get(name, {})) for name, port in ports.items()],
-                       floating=SOURCES)
-            wait_for(lambda: held() == [[source] for source in SOURCES], WAIT_S, "each node holds its own source")
-            for host, source in zip(self.lab.hosts[1:], SOURCES[1:]):
-                for port in ports.values():
-                    seen = [self.wait_served(host.ip, port=port)[0].split()[1].split(":")[0] for _ in range(12)]
-                    self.assertEqual(set(seen), {source})
 
 
 if __name__ == "__main__":

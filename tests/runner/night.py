@@ -142,9 +142,9 @@ LONGER = (
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
     "e2e/scale_test",  # connections_test.ClusterTest
     "e2e/server_names_test.StaticNamesTest.test_answer_*",  # ClusterNamesTest
+    "e2e/shared_sources_test.SharedSourcesTest.test_random_*",  # its other cases
     "e2e/shortage_test",  # the unit tests named refused
     "e2e/slow_start_test.ClusterServersTest",  # ServersTest
-    "e2e/sources_test.ConstrainedTest",  # failover_test.EcmpTest
     "e2e/sources_test.EcmpTest",  # SourcesTest
     "e2e/survival_test.ClusterSurvivalTest",  # SurvivalTest
     "e2e/server_names_test.ClusterNamesTest.test_faults_*",  # the same in the other mode

@@ -148,7 +148,7 @@ static void drain_dead(const struct services_writer *w, const struct dp_service 
 			backends[i].weight = 0;
 }
 
-/* pool: 0 for a service without servers. */
+/* pool: 0 for a service without servers. One without ports has only that pool. */
 static int set_service(const struct services_writer *w, const struct dp_mesh *mesh, const struct dp_service *s, uint16_t pool,
 		       struct published *all, struct dp_applied *applied)
 {
@@ -197,7 +197,7 @@ static int set_service(const struct services_writer *w, const struct dp_mesh *me
 			service.port_count++;
 		}
 	}
-	if (!err && !seen_service(w->seen, w->layout, &service))
+	if (!err && service.port_count && !seen_service(w->seen, w->layout, &service))
 		err = tables_set_service(w->tables, &service, &moved);
 	applied->slots_moved += moved;
 	applied->generations += moved != 0;

@@ -1,0 +1,80 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/*
+ * Behind ECMP, services that share a floating source, directly or through others, form a group. Any of the group's nodes may
+ * come to hold that source, so each needs the flows of all these services.
+ */
+#include "agent/director/internal.h"
+#include "dataplane/sync_status.h"
+
+/* The position in mesh.floating, counted from 1. 0: it is not listed. */
+static uint32_t number_of(const struct mesh *settings, struct ip_address source)
+{
+	for (uint32_t i = 0; i < settings->floating_count; i++)
+		if (ip_address_equals(settings->floating[i], source))
+			return i + 1;
+	return 0;
+}
+
+static void merge(uint32_t group_of[MESH_FLOATING_MAX + 1], uint32_t from, uint32_t into)
+{
+	for (uint32_t number = 1; from != into && number <= MESH_FLOATING_MAX; number++)
+		if (group_of[number] == from)
+			group_of[number] = into;
+}
+
+/* Returns the number of one of the service's floating sources, or 0. */
+static uint32_t merge_sources(uint32_t group_of[MESH_FLOATING_MAX + 1], const struct mesh *settings, const struct static_service *s)
+{
+	uint32_t first = 0;
+
+	if (s->balancing.announce == BALANCING_ANNOUNCE_ARP)
+		return 0;
+	for (uint32_t i = 0; i < s->source_count; i++) {
+		const uint32_t number = number_of(settings, s->sources[i]);
+
+		if (!first)
+			first = number;
+		else if (number)
+			merge(group_of, group_of[number], group_of[first]);
+	}
+	return first;
+}
+
+void source_groups_find(struct pool *pools, size_t count, const struct mesh *settings)
+{
+	uint32_t group_of[MESH_FLOATING_MAX + 1];
+
+	for (uint32_t number = 0; number <= MESH_FLOATING_MAX; number++)
+		group_of[number] = number;
+	for (struct pool *p = pools; p < pools + count; p++)
+		p->group = p->file ? merge_sources(group_of, settings, p->file->services) : 0;
+	for (struct pool *p = pools; p < pools + count; p++)
+		p->group = group_of[p->group];
+}
+
+struct source_groups source_groups_of(const struct pool *pools, size_t count, const char *node_id)
+{
+	struct source_groups groups = {0};
+
+	for (const struct pool *p = pools; p < pools + count; p++)
+		if (p->group && !groups.has[p->group])
+			groups.has[p->group] = pool_is_copied_by(p->told, node_id);
+	return groups;
+}
+
+static bool copies_any(const struct pool *pools, size_t count, const char *node_id)
+{
+	for (const struct pool *p = pools; p < pools + count; p++)
+		if (p->file && pool_is_copied_by(p->told, node_id))
+			return true;
+	return false;
+}
+
+bool source_groups_fit(const struct mesh_state *state, const struct pool *pools, size_t count)
+{
+	uint32_t copiers = 0;
+
+	for (size_t n = 0; n < state->nodes.count && copiers <= DP_SYNC_NODES_MAX; n++)
+		copiers += copies_any(pools, count, mesh_state_node_at(state, n)->id);
+	return copiers <= DP_SYNC_NODES_MAX;
+}

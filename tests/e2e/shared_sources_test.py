@@ -1,0 +1,191 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Behind ECMP, services with different `constraints` share floating sources. The model: while a service exists, none of its flows
+breaks, each of its directors opens new ones from a floating source of its own, and no other node takes its clients.
+"""
+import contextlib
+import dataclasses
+import json
+import os
+import random
+import socket
+import time
+import unittest
+
+from balancers import Cluster
+from failover import SOURCES, in_both
+from premises import FAMILIES, WAIT_S, body_of
+from support import any_address, make_socket, send_until_answered, wait_for
+from lab.announced import announced
+from lab.connections import Connections
+from lab.machine import twin
+from lab.members import START_S
+from lab.servers import ECHO, ECMP, HTTP, LINES, VIP, service
+
+SEED = int(os.environ.get("FL_SEED", time.time_ns() % 1_000_000))
+STEPS = 60 if os.environ.get("FL_LONG") else 12
+NETWORK = VIP.rsplit(".", 1)[0]
+ADDRESSES = {"a": f"{NETWORK}.71", "b": f"{NETWORK}.72", "c": twin(f"{NETWORK}.73")}
+ALL, PAIRS = (1, 2, 3), ((1, 2), (1, 3), (2, 3))
+
+
+@dataclasses.dataclass
+class Flows:
+    closing: contextlib.ExitStack
+    connections: Connections
+    answers: dict  # a UDP socket: its server, and the source that this server sees
+
+
+class SharedSourcesTest(Cluster, unittest.TestCase):
+    def setUp(self):
+        super().setUp()
+        self.router.run(ECMP.replace("ipv4", "ipv6"))
+        self.directors = {}  # a service's name: the numbers of its hosts
+        self.flows = {}
+
+    def entry(self, name, numbers, sources=SOURCES):
+        """`c` has IPv6 clients. All have servers of both families."""
+        made = service(name, LINES, LINES, [{"address": self.one.ip}, {"address": self.two.ip6}], addresses=[ADDRESSES[name]],
+                       announce="route", scheduler="rr", sources=in_both(*sources), check={"type": "tcp", "port": HTTP})
+        made["ports"] += [{"published": HTTP}, {"published": ECHO, "protocol": "udp"}]
+        if numbers != ALL:
+            made["constraints"] = [f"node.hostname!=host{number}" for number in ALL if number not in numbers]
+        return made
+
+    def running(self, numbers=ALL):
+        return [self.lab.host(number) for number in numbers if self.lab.host(number).daemon.running]
+
+    def route(self, name, hosts):
+        address = ADDRESSES[name]
+        self.router.run(f"ip route replace {address} " + " ".join(f"nexthop via {FAMILIES[':' in address](host.ip)}" for host in hosts))
+
+    def route_all(self):
+        for name, numbers in self.directors.items():
+            self.route(name, self.running(numbers))
+
+    def configure(self, **directors):
+        """As a router would, it leaves a director out before that stops serving."""
+        for name in set(self.flows) - set(directors):
+            self.flows.pop(name).closing.close()
+        for name in self.flows:
+            self.route(name, self.running(set(self.directors[name]) & set(directors[name])))
+        said = self.apply([self.entry(name, numbers) for name, numbers in directors.items()], "--prune", floating=in_both(*SOURCES))
+        self.assertNotIn("warning", said)
+        self.directors = directors
+        self.wait_settled()
+        self.route_all()
+
+    def held(self, host):
+        return {address for address, row in announced(host).items() if row["state"] == "holder"}
+
+    def wait_settled(self):
+        hosts = self.running(set().union(*self.directors.values()))
+
+        def directs(host):
+            return {row["service"] for row in json.loads(host.fairlead("backends", "--json")) if row["state"] == "active"}
+
+        def wanted(host):
+            return {name for name, numbers in self.directors.items() if host in self.running(numbers)}
+
+        def is_settled():
+            held = [self.held(host) for host in hosts]
+            return all(held) and sorted(sum(map(list, held), [])) == sorted(in_both(*SOURCES))
+        wait_for(lambda: all(directs(host) == wanted(host) for host in self.running()), START_S, "each node lists only its own services")
+        wait_for(is_settled, START_S, "each source has one holder, and each director has a source")
+
+    def wait_ready(self):
+        hosts = self.running(set().union(*self.directors.values()))
+        wait_for(lambda: all(self.metric(host, "failover_ready") == 1 for host in hosts), START_S, "connections would survive")
+
+    def open_through(self, name, host):
+        if name not in self.flows:
+            closing = self.enterContext(contextlib.ExitStack())
+            self.flows[name] = Flows(closing, closing.enter_context(Connections(self.client, LINES)), {})
+        flows, address = self.flows[name], ADDRESSES[name]
+        self.route(name, [host])
+        flows.connections.open([address], 4)
+        for _ in range(2):
+            asking = flows.closing.enter_context(make_socket(self.client, socket.SOCK_DGRAM, address=any_address(address)))
+            asking.connect((address, ECHO))
+            flows.answers[asking] = send_until_answered(asking, "x")
+            seen = self.wait_served(address)[0].split()[1].rsplit(":", 1)[0].strip("[]")
+            self.assertIn(seen, self.held(host))
+
+    def open_everywhere(self):
+        for name, numbers in self.directors.items():
+            for host in self.running(numbers):
+                self.open_through(name, host)
+        self.route_all()
+
+    def judge(self):
+        for server in self.farm.servers:
+            server.run("ip neighbour flush all", check=False)  # it fails if traffic keeps bringing entries back
+        for name, flows in self.flows.items():
+            verdict = flows.connections.verdict()
+            self.assertEqual([*map(str, verdict.broken)], [], name)
+            self.assertEqual(len(verdict.fine), flows.connections.opened)
+            self.assertEqual({asking: send_until_answered(asking, "x") for asking in flows.answers}, flows.answers)
+
+    def wait_copies(self):
+        """The manual promises nothing for flows that are younger than two seconds."""
+        time.sleep(2)
+        self.wait_ready()
+
+    def lose(self, number):
+        host = self.lab.host(number)
+        self.wait_copies()
+        self.cut_power(host)
+        self.route_all()
+        self.wait_settled()
+        self.judge()
+        self.open_everywhere()
+        self.wipe(host)
+        self.revive()
+        self.wait_settled()
+        self.route_all()
+
+    def test_source_moves_to_a_node_that_a_new_service_brings_in(self):
+        self.configure(c=(2, 3))
+        self.open_everywhere()
+        self.configure(a=ALL, c=(2, 3))
+        self.assertEqual(self.held(self.node), set(in_both(SOURCES[0])))
+        self.judge()
+
+        self.route("c", [self.node])
+        self.assertIsNone(body_of(self.client, ADDRESSES["c"]))
+        self.assertEqual([self.metric(self.node, f'server_up{{service="{name}"') for name in "ac"], [2, 0])
+        self.assertIn("reply-only", self.node.fairlead("backends"))
+        self.assertIn("does not direct", self.run_on(self.node, "drain", "--local", "c", self.one.ip).stderr)
+
+    def test_loss_of_the_only_node_that_directs_both(self):
+        self.configure(b=(2, 3), c=(1, 2))
+        self.open_everywhere()
+        self.lose(2)
+        self.judge()
+
+    def test_apply_warns_for_a_service_that_it_leaves_alone(self):
+        self.apply([self.entry("b", (2, 3), SOURCES[:2])], floating=in_both(*SOURCES))
+        self.assertRegex(self.apply([self.entry("a", ALL)], floating=in_both(*SOURCES)),
+                         'service b: .* no longer survive .* give both the same "sources"')
+        wait_for(lambda: 'the same "sources"' in self.run_on(self.lab.host(3), "doctor").stdout, WAIT_S, "doctor names the cure")
+
+    def test_random_history(self):
+        print("FL_SEED", SEED)
+        chance = random.Random(SEED)
+        for step in range(STEPS):
+            if self.directors and chance.random() < 0.35:
+                number = chance.choice(ALL)
+                print(step, "host", number, "loses power", flush=True)
+                self.lose(number)
+            else:
+                directors = {name: chance.choice([ALL, *PAIRS]) for name in chance.sample(sorted(ADDRESSES), chance.randint(1, 3))}
+                print(step, directors, flush=True)
+                self.wait_copies()
+                self.configure(**directors)
+            self.judge()
+            self.open_everywhere()
+
+
+if __name__ == "__main__":
+    unittest.main()
