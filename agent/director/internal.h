@@ -68,13 +68,15 @@ bool pool_is_directed_by(const Fl__MeshPool *told, const char *node_id);
 bool pool_is_copied_by(const Fl__MeshPool *told, const char *node_id);
 /* Sets file, or problem. */
 void pool_read(struct pool *pool);
+/* Brings pools and mesh to the state. -EAGAIN: as for supervisor_follow. */
+int pools_follow(struct director *d);
+void pools_clear(struct director *d);
+
+/* compose.c */
 /* Makes a mesh of the pools that this node directs and the others of their groups, in their order, with their directors as its
  * nodes. It borrows the services' arrays, and until the state changes the nodes' addresses. The last pool has the settings. */
 int pools_compose(const struct director *d, struct pool *pools, size_t count, struct mesh *mesh);
 void pools_decompose(struct mesh *mesh);
-/* Brings pools and mesh to the state. -EAGAIN: as for supervisor_follow. */
-int pools_follow(struct director *d);
-void pools_clear(struct director *d);
 
 /* source_groups.c */
 struct source_groups {

@@ -252,7 +252,7 @@ const char *failover_sharing_gap(const struct mesh *mesh, const struct static_se
 	if (!failover_sync_port(mesh))
 		return NULL;
 	if (s->has_stray_source)
-		return "it shares a source with a service of other directors, and more than 16 nodes direct; "
+		return "it shares a source with a service of other directors, and more than 16 nodes copy flows; "
 		       "give each its own \"floating\" addresses";
 	if (s->replying_nodes && lacks_source(mesh, s))
 		return "it shares sources with a service of other directors, and one of its own gets none; "

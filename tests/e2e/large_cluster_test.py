@@ -58,21 +58,22 @@ class LargeClusterTest(Cluster, unittest.TestCase):
             self.wait_copied(living)
             self.assertEqual(len(connections.verdict().fine), 20)
 
-    def test_sources_are_shared_while_16_nodes_direct(self):
+    def test_sources_are_shared_while_16_nodes_copy(self):
         last = self.lab.hosts[-1]
         if not last.daemon.running:
             self.start(last)
         wait_for(last.daemon.is_ready, START_S, "the last node is ready")
 
-        def between(name, port, first, second):
-            return self.web(name=name, port=port, sources=SOURCES,
-                            constraints=[f"node.hostname!={host.name}" for host in self.lab.hosts if host not in (first, second)])
-        one, two = self.lab.hosts[:2]
-        sharing = [between("a", 8001, one, two), between("b", 8002, two, last)]
+        def on(hosts, name, port, **keys):
+            others = [f"node.hostname!={host.name}" for host in self.lab.hosts if host not in hosts]
+            return self.web(name=name, port=port, constraints=others, **keys)
+        one, two, *rest, _ = self.lab.hosts
+        sharing = [on((one, two), "a", 8001, sources=SOURCES), on((two, last), "b", 8002, sources=SOURCES)]
         self.assertNotIn("warning", self.apply(sharing, floating=SOURCES))
         wait_for(lambda: "reply-only" in last.fairlead("backends"), START_S, "the last node has the flows of both")
-        self.assertIn("more than 16 nodes direct", self.apply([*sharing, self.web()], floating=SOURCES))
-        wait_for(lambda: "more than 16 nodes direct" in self.run_on(last, "doctor").stdout, START_S, "doctor names the cause")
+        self.apply([on(rest, "c", 8003)], floating=SOURCES)
+        wait_for(lambda: "more than 16 nodes copy" in self.run_on(last, "doctor").stdout, START_S, "doctor names the cause")
+        self.assertIn("more than 16 nodes copy", self.apply([on((one, last), "d", 8004, sources=SOURCES)], floating=SOURCES))
 
 
 if __name__ == "__main__":
