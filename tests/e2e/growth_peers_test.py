@@ -5,6 +5,7 @@ import json
 import os
 import unittest
 
+from balancers import Cluster
 from dpdk_test import needs_dpdk
 from failover import FRONT
 from forging import ACK, SYN, Forging
@@ -197,6 +198,25 @@ class UpgradedClusterTest(ClusterTest):
             host.daemon.start()
         wait_for(lambda: all(host.daemon.is_ready() for host in self.lab.hosts), START_S, "all nodes are ready")
         self.apply_readme()
+
+
+@unittest.skipIf(releases.why_missing(releases.LATEST), "the last release is not in this checkout")
+class ReturnTest(Cluster, unittest.TestCase):
+    hosts = managers = 2
+
+    def restart(self, build):
+        self.node.kill_daemon()
+        self.node.use_build(build)
+        self.revive()
+
+    def test_upgrade_after_a_downgrade_that_left_the_tables_and_enlarged_them(self):
+        self.apply([self.web(self.one)])
+        self.assertLess(entries(self.node, "fl_conns"), FULL_ENTRIES)
+        self.restart(releases.build(releases.LATEST))
+        wait_for(lambda: has_full_table(self.node), START_S, "the old release has enlarged the flow table")
+        self.names(self.node.ip, 50, 8000)
+        self.restart(BUILD)
+        self.assertEqual(set(self.names(self.node.ip, 50, 8000)), {"one"})
 
 
 if __name__ == "__main__":

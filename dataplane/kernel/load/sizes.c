@@ -145,6 +145,17 @@ static void fix_named(const char *pin_dir, const struct dp_options *o, struct fl
 			sizes->halvings[group] = 0;
 }
 
+/* A release without leases may have run in between, and enlarged the flow table alone. The loader then makes them anew. */
+static int unpin_outgrown_leases(const char *pin_dir)
+{
+	const uint32_t groups = pins_entries(pin_dir, XDP_MAP_TAGS), buckets = pins_entries(pin_dir, XDP_MAP_LEASES);
+	char path[PATH_MAX];
+
+	if (!groups || !buckets || buckets >= lb_lease_buckets(groups))
+		return 0;
+	return unlink(pins_map_path(path, pin_dir, map_rows[XDP_MAP_LEASES].name)) ? -errno : 0;
+}
+
 int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes *sizes)
 {
 	const int err = sizes_read(pin_dir, sizes);
@@ -154,7 +165,7 @@ int sizes_begin(const char *pin_dir, const struct dp_options *o, struct fl_sizes
 	if (err && !is_pinned(pin_dir, XDP_MAP_CONFIG))
 		*sizes = sizes_first(pin_dir, o);
 	fix_named(pin_dir, o, sizes);
-	return sizes_write(pin_dir, sizes);
+	return unpin_outgrown_leases(pin_dir) ?: sizes_write(pin_dir, sizes);
 }
 
 static uint32_t power_of_two(uint64_t n, uint32_t max)
