@@ -242,8 +242,7 @@ static void print_names(void *director, FILE *file)
 	const struct director *d = director;
 
 	for (uint32_t i = 0; i < d->mesh->service_count; i++)
-		if (!d->mesh->services[i].is_reply_only)
-			journal_print_backends(file, d->mesh, &d->host, &d->mesh->services[i]);
+		journal_print_backends(file, d->mesh, &d->host, &d->mesh->services[i]);
 }
 
 static void applied(void *director)

@@ -83,6 +83,7 @@ static bool parse_backend(struct names *n, const char *line)
 		b->address = address_of(address);
 		b->real = address_of(real);
 		b->backup = strcmp(role, "backup") == 0;
+		b->is_reply_only = strcmp(role, "replies") == 0;
 		b->position = (uint32_t)n->server_count;
 		return ARRAY_ADD(n->servers, n->server_count, *b) && (n->last = &n->servers[b->position]);
 	}
@@ -335,6 +336,12 @@ const struct names_backend *names_backend_of(const struct names *n, const char *
 			return at;
 	}
 	return NULL;
+}
+
+const struct names_backend *names_servers(const struct names *n, size_t *count)
+{
+	*count = n->server_count;
+	return n->servers;
 }
 
 const struct names_backend *names_server_of(const struct names *n, const char *service, struct ip_address real, uint16_t port)

@@ -37,7 +37,8 @@ struct names_backend {
 	struct ip_address real; /* as in the tables: the uplink's address stands for a loopback address */
 	uint16_t port;          /* 0: each published port's target */
 	bool backup;
-	uint32_t position; /* among all servers of the mesh file */
+	bool is_reply_only; /* as its service (dataplane/library/mesh.h) */
+	uint32_t position;  /* among all servers of the mesh file */
 };
 /* A task or container of this node that has not ended, once for each of its addresses. */
 struct names_task {
@@ -69,6 +70,7 @@ const struct balancing *names_options_of(const struct names *n, const char *serv
 const char *names_service_with_options(const struct names *n, size_t i);
 /* Of all services, without the servers. */
 const struct names_backend *names_backends(const struct names *n, size_t *count);
+const struct names_backend *names_servers(const struct names *n, size_t *count);
 
 /* By f->index and f->address_be, which may be any address that a packet is for, and by f->port if that is set. A
  * glance must have reached LB_PART_RINGS. NULL: not known. */

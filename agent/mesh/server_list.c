@@ -50,6 +50,23 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 	}
 }
 
+/* No frontend need lead to these. */
+static void name_reply_only_pools(struct server_list *list, const struct lb_director_tables *t, const struct names *names)
+{
+	size_t count;
+	const struct names_backend *servers = names_servers(names, &count);
+
+	for (size_t i = 0; i < count; i++) {
+		const char *name = servers[i].service;
+		const uint32_t id = servers[i].is_reply_only ? director_find(t, ring_name(name, strlen(name))) : 0;
+
+		if (!id)
+			continue;
+		list->pools[id].is_reply_only = true;
+		snprintf(list->pools[id].service, sizeof(list->pools[id].service), "%s", name);
+	}
+}
+
 /* A drained server stays "drain" when its check fails, because the operator may have stopped it. */
 static const char *state_of(const struct lb_server *entry, const struct names_backend *known, bool resets)
 {
@@ -171,6 +188,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	const int32_t active = (int32_t)load, inactive = (int32_t)((load - (uint64_t)(int64_t)active) >> 32);
 
 	row->service = pool->service;
+	row->is_reply_only = pool->is_reply_only;
 	row->address = known ? known->address : real;
 	snprintf(row->name, sizeof(row->name), "%s", ip_endpoint_text(row->address, port).text);
 	row->state = state_of(&row->entry, known, t->pools[row->entry.pool].options & LB_POOL_RESETS);
@@ -181,7 +199,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	row->inactive = inactive > 0 ? (uint32_t)inactive : 0;
 	if (row->entry.state == LB_SERVER_REMOVED)
 		return;
-	if (!pool->ports) {
+	if (row->is_reply_only) {
 		row->state = "reply-only";
 		row->usable = false;
 		return;
@@ -245,6 +263,7 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 	if (!list->rows || !list->pools || check_verdicts_read(run_dir ? run_dir : DP_RUN_DIR, &list->verdicts) == -ENOMEM)
 		return -ENOMEM;
 	name_pools(list, tables, names, has_removed);
+	name_reply_only_pools(list, t, names);
 	sample_flows(t, sampled);
 	if (t->conns)
 		director_correct_active(t, dp_clock_ns(CLOCK_MONOTONIC_COARSE), corrections);

@@ -16,7 +16,7 @@ enum { SERVER_NAME_SIZE = IP_ENDPOINT_SIZE, SERVER_SERVICE_SIZE = 64 };
 struct server_row {
 	uint32_t id;
 	struct lb_server entry;
-	const char *service;               /* "": the service has been removed, or has no port here */
+	const char *service;               /* "": the service has been removed */
 	char name[SERVER_NAME_SIZE];       /* ADDRESS or ADDRESS:PORT, as in the mesh file */
 	struct ip_address address;         /* likewise */
 	struct ip_address real;            /* as in the tables */
@@ -25,6 +25,7 @@ struct server_row {
 	const char *state;
 	bool usable; /* it takes new connections */
 	bool backup;
+	bool is_reply_only;                /* as its pool */
 	const struct names_backend *known; /* NULL: the names lack it */
 	const struct check_verdict *check; /* NULL: it has none */
 	const struct outlier_row *outlier; /* NULL: it is well, and lacks the option eject */
@@ -39,10 +40,11 @@ struct server_row {
 struct server_pool {
 	char service[SERVER_SERVICE_SIZE];
 	uint32_t first, count;
-	uint32_t ports;     /* published ones, each once whatever its addresses; 0: the node takes no clients for it */
+	uint32_t ports;     /* published ones, each once whatever its addresses; 0: it has only removed servers, or is reply-only */
 	uint32_t last_port; /* the highest one's lb_port_index */
 	bool tcp, udp;
 	bool ipv6;                   /* it is published for IPv6 clients */
+	bool is_reply_only;          /* only other nodes direct it */
 	uint32_t primaries, backups; /* usable ones */
 };
 

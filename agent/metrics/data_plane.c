@@ -91,7 +91,7 @@ static bool is_listed(const struct server_list *list, const struct server_row *r
 	for (; row->entry.state == LB_SERVER_REMOVED && other < row; other++)
 		if (strcmp(other->name, row->name) == 0)
 			return false;
-	return servers_are_named(row->service);
+	return server_has_series(row);
 }
 
 /* Call it last. */

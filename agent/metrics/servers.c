@@ -7,7 +7,7 @@
 
 #define FOR_EACH_SERVER(row, list)                                                                         \
 	for (const struct server_row *(row) = (list)->rows; (row) < (list)->rows + (list)->count; (row)++) \
-		if ((row)->entry.state != LB_SERVER_REMOVED && servers_are_named((row)->service))
+		if ((row)->entry.state != LB_SERVER_REMOVED && server_has_series(row))
 
 static void print_states(FILE *page, const struct server_list *list)
 {
@@ -68,14 +68,14 @@ static void print_pools(FILE *page, const struct server_list *list)
 
 	page_family(page, usable, PAGE_GAUGE, "Servers that take the service's new connections.");
 	for (const struct server_pool *pool = list->pools; pool < end; pool++) {
-		if (!pool->ports || !servers_are_named(pool->service))
+		if (!pool->ports || !pool_has_series(pool))
 			continue;
 		page_count(page, usable, pool->primaries, "service", pool->service, "role", "primary", NULL);
 		page_count(page, usable, pool->backups, "service", pool->service, "role", "backup", NULL);
 	}
 	page_family(page, udp, PAGE_GAUGE, "1 for a service of servers with a UDP port, whose flows count as connections.");
 	for (const struct server_pool *pool = list->pools; pool < end; pool++)
-		if (pool->udp && servers_are_named(pool->service))
+		if (pool->udp && pool_has_series(pool))
 			page_count(page, udp, 1, "service", pool->service, NULL);
 	page_family(page, ports, PAGE_GAUGE, "The share of fullnat's source ports in use, at the service's busiest server.");
 	for (const struct server_pool *pool = list->pools; pool < end; pool++) {
@@ -84,7 +84,7 @@ static void print_pools(FILE *page, const struct server_list *list)
 		for (const struct server_row *row = &list->rows[pool->first]; row < &list->rows[pool->first + pool->count]; row++)
 			if (row->entry.forward == LB_FORWARD_FULLNAT && row->ports_used > most)
 				most = row->ports_used;
-		if (pool->ports && most >= 0 && servers_are_named(pool->service))
+		if (pool->ports && most >= 0 && pool_has_series(pool))
 			page_number(page, ports, most, "service", pool->service, NULL);
 	}
 }

@@ -39,13 +39,20 @@ static void print_namespace(FILE *f, const struct mesh *m, const char *service, 
 		mesh_state_names[mesh_backend_state(m, b)]);
 }
 
+static const char *role_of(const struct static_service *service, const struct static_backend *b)
+{
+	if (service->is_reply_only)
+		return "replies";
+	return b->backup ? "backup" : "primary";
+}
+
 static void print_server(FILE *f, const struct host *host, const struct static_service *service, const struct static_backend *b)
 {
 	const struct check_spec *check = mesh_server_check(service, b);
 
 	fprintf(f, "server %s %s %u %s %s %u %s %s %s\n", service->name, names_address_text(b->address).text, b->port,
 		names_address_text(static_server_address(host, b)).text, director_forward_name(static_server_forward(host, b)),
-		b->weight, mesh_state_names[b->state], b->backup ? "backup" : "primary",
+		b->weight, mesh_state_names[b->state], role_of(service, b),
 		check_type_names[check ? check->request.type : CHECK_NONE]);
 }
 
