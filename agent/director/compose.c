@@ -40,8 +40,8 @@ struct composition {
 	size_t count;
 	struct mesh *mesh;
 	bool is_proposal;
-	bool groups_fit;
-	struct source_groups own; /* those whose flows this node has; none unless the groups fit */
+	bool groups_fit;          /* source_groups_fit */
+	struct source_groups own; /* those whose flows this node has */
 };
 
 static bool has_flows(const struct composition *c, const struct pool *pool)
@@ -68,28 +68,30 @@ static bool may_differ_by_choice(const struct composition *c, const struct pool 
 
 static void add_to_services(const struct composition *c, const Fl__MeshNode *node)
 {
-	const struct source_groups groups = source_groups_of(c->pools, c->count, node->id);
+	const bool is_self = !strcmp(node->id, c->director->node_id);
+	const struct source_groups groups = source_groups_of(c->pools, c->count, node->id, !is_self);
 	uint32_t bit = 0;
 
 	for (const struct pool *p = c->pools; p < c->pools + c->count; p++) {
 		struct static_service *s = &c->mesh->services[p->service];
-		bool copies, shares;
+		bool copies, shares, replies;
 
 		if (!is_in_mesh(p))
 			continue;
 		copies = pool_is_copied_by(p->told, node->id);
-		shares = !copies && groups.has[p->group];
+		shares = groups.has[p->group] && (!copies || (is_self && p->leaves_at));
+		replies = shares && c->groups_fit && !c->mesh->has_old_nodes;
 		if (pool_is_directed_by(p->told, node->id) && !(copies && has_flows(c, p)))
 			s->has_spares = true;
 		if (shares && !c->groups_fit && !may_differ_by_choice(c, p))
 			s->has_stray_source = true;
-		if (!has_flows(c, p) || !(copies || (shares && c->groups_fit)))
+		if (!has_flows(c, p) || !(copies || replies))
 			continue;
 		if (!bit)
 			bit = add_copier(c, node);
 		if (copies)
 			s->idle_nodes &= ~bit;
-		else
+		if (replies)
 			s->replying_nodes |= bit;
 	}
 }
@@ -105,7 +107,7 @@ static void add_copiers(const struct composition *c)
 	for (struct static_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		if (mesh->node_count < 32)
 			s->idle_nodes &= (1U << mesh->node_count) - 1;
-		s->replying_nodes &= s->idle_nodes; /* a machine with two IDs may be both */
+		s->replying_nodes &= s->idle_nodes | s->is_leaving; /* a machine with two IDs may be both */
 	}
 }
 
@@ -180,8 +182,15 @@ static void add_service(const struct composition *c, struct pool *pool)
 		return;
 	*s = *pool->file->services;
 	s->is_reply_only = pool->is_reply_only;
+	s->is_leaving = pool->leaves_at != 0;
 	s->idle_nodes = takes_part(c->director, pool) ? ~1U : ~0U; /* this node is the first */
 	c->mesh->service_count++;
+}
+
+/* The leader tells the key of the copies once no node is of 9bc188d2 or older. A proposal never has it. */
+static bool has_old_nodes(const struct director *d)
+{
+	return d->pool_count && !d->pools->told->has_sync_key;
 }
 
 int pools_compose(const struct director *d, struct pool *pools, size_t count, struct mesh *mesh)
@@ -202,11 +211,12 @@ int pools_compose(const struct director *d, struct pool *pools, size_t count, st
 	mesh->nodes = calloc(d->state->nodes.count + 1, sizeof(*mesh->nodes));
 	if (!mesh->services || !mesh->nodes)
 		return -ENOMEM;
+	mesh->has_old_nodes = has_old_nodes(d);
 	source_groups_find(pools, count, mesh);
 	c.is_proposal = count && pools[count - 1].is_proposed;
 	c.groups_fit = source_groups_fit(d->state, pools, count);
-	if (c.groups_fit)
-		c.own = source_groups_of(pools, count, d->node_id);
+	if (c.groups_fit && !mesh->has_old_nodes)
+		c.own = source_groups_of(pools, count, d->node_id, true);
 	for (size_t i = 0; i < count; i++)
 		add_service(&c, &pools[i]);
 	add_copiers(&c);

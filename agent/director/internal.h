@@ -84,8 +84,8 @@ struct source_groups {
 };
 /* Sets each pool's group. */
 void source_groups_find(struct pool *pools, size_t count, const struct mesh *settings);
-/* Those in which a node copies the flows of a service. */
-struct source_groups source_groups_of(const struct pool *pools, size_t count, const char *node_id);
+/* Those in which a node copies the flows of a service. counts_left: also of one that this node is leaving. */
+struct source_groups source_groups_of(const struct pool *pools, size_t count, const char *node_id, bool counts_left);
 /* Can the nodes of each group copy flows to each other, without any node getting too many peers? */
 bool source_groups_fit(const struct mesh_state *state, const struct pool *pools, size_t count);
 

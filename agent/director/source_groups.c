@@ -52,12 +52,12 @@ void source_groups_find(struct pool *pools, size_t count, const struct mesh *set
 		p->group = group_of[p->group];
 }
 
-struct source_groups source_groups_of(const struct pool *pools, size_t count, const char *node_id)
+struct source_groups source_groups_of(const struct pool *pools, size_t count, const char *node_id, bool counts_left)
 {
 	struct source_groups groups = {0};
 
 	for (const struct pool *p = pools; p < pools + count; p++)
-		if (p->group && !groups.has[p->group])
+		if (p->group && !groups.has[p->group] && (counts_left || !p->leaves_at))
 			groups.has[p->group] = pool_is_copied_by(p->told, node_id);
 	return groups;
 }

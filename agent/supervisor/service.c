@@ -67,6 +67,7 @@ int supervised_take(struct supervisor *s, uint32_t index, const struct static_se
 		in_force->idle_nodes = configured->idle_nodes;
 		in_force->replying_nodes = configured->replying_nodes;
 		in_force->has_spares = configured->has_spares;
+		in_force->is_leaving = configured->is_leaving;
 		in_force->has_stray_source = configured->has_stray_source;
 		return 0;
 	}

@@ -62,14 +62,49 @@ bool failover_floats(const struct mesh *mesh, struct ip_address source)
 	return is_floating(mesh, source);
 }
 
+/* A set of nodes is given by a bit for each one that it lacks, as in static_service.idle_nodes. */
+static bool is_in(uint32_t lacking, uint32_t node)
+{
+	return node >= 32 || !(lacking >> node & 1);
+}
+
+static uint32_t size_of(const struct mesh *mesh, uint32_t lacking)
+{
+	return failover_node_count(mesh) - (uint32_t)__builtin_popcount(lacking);
+}
+
+/* By VTEP, so that the order of the list does not matter. */
+static uint32_t rank_in(const struct mesh *mesh, uint32_t lacking, uint32_t node)
+{
+	uint32_t rank = 0;
+
+	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
+		rank += is_in(lacking, i) && ntohl(mesh->nodes[i].vtep.s_addr) < ntohl(mesh->nodes[node].vtep.s_addr);
+	return rank;
+}
+
+static struct in_addr vtep_at_rank(const struct mesh *mesh, uint32_t lacking, uint32_t rank)
+{
+	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
+		if (is_in(lacking, i) && rank_in(mesh, lacking, i) == rank)
+			return mesh->nodes[i].vtep;
+	return (struct in_addr){0};
+}
+
 static bool directs(const struct static_service *s, uint32_t node)
 {
-	return node >= 32 || !(s->idle_nodes >> node & 1);
+	return is_in(s->idle_nodes, node);
 }
 
 static uint32_t director_count(const struct mesh *mesh, const struct static_service *s)
 {
-	return failover_node_count(mesh) - (uint32_t)__builtin_popcount(s->idle_nodes);
+	return size_of(mesh, s->idle_nodes);
+}
+
+/* The directors as all other nodes count them, for each must find the same home for a source. */
+static uint32_t staying_directors(const struct mesh *mesh, const struct static_service *s)
+{
+	return s->idle_nodes | (s->is_leaving ? 1U << mesh->self : 0);
 }
 
 uint32_t failover_idle_peers(const struct mesh *mesh, const struct static_service *s)
@@ -86,44 +121,30 @@ uint32_t failover_idle_peers(const struct mesh *mesh, const struct static_servic
 	return idle;
 }
 
-static bool only_replies(const struct static_service *s, uint32_t node)
-{
-	return node < 32 && s->replying_nodes >> node & 1;
-}
-
-/* The service's directors come before the nodes that only reply. By VTEP, so that the order of the list does not matter. */
-static uint32_t rank_of(const struct mesh *mesh, const struct static_service *s, uint32_t node)
-{
-	uint32_t rank = directs(s, node) ? 0 : director_count(mesh, s);
-
-	for (uint32_t i = 0; i < failover_node_count(mesh); i++) {
-		const bool is_alike = directs(s, node) ? directs(s, i) : only_replies(s, i);
-
-		rank += is_alike && ntohl(mesh->nodes[i].vtep.s_addr) < ntohl(mesh->nodes[node].vtep.s_addr);
-	}
-	return rank;
-}
-
-/* Of the services with this source, the first with the most directors. */
+/* Of the services with this source, the first with the most directors. Nodes of 9bc188d2 take the first of all. */
 static const struct static_service *dealer_of(const struct mesh *mesh, struct ip_address source)
 {
 	const struct static_service *dealer = NULL;
 	uint32_t most = 0;
 
 	FOR_EACH_SERVICE (mesh, s) {
-		if (is_by_arp(s) || !mesh_sources_have(s->sources, s->source_count, source) || director_count(mesh, s) <= most)
+		const uint32_t directors = size_of(mesh, staying_directors(mesh, s));
+
+		if (directors <= most || is_by_arp(s) || !mesh_sources_have(s->sources, s->source_count, source))
 			continue;
+		if (mesh->has_old_nodes)
+			return s;
 		dealer = s;
-		most = director_count(mesh, s);
+		most = directors;
 	}
 	return dealer;
 }
 
-/* That service deals its floating sources of a family in turn to the nodes that have its flows. */
+/* That service deals its floating sources of a family in turn: to its directors, and then to the nodes that only reply. */
 struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 {
 	const struct static_service *s;
-	uint32_t turn = 0;
+	uint32_t turn = 0, directors;
 
 	if (mesh->node_count < 2 || !is_floating(mesh, address))
 		return (struct in_addr){0};
@@ -132,11 +153,11 @@ struct in_addr failover_home(const struct mesh *mesh, struct ip_address address)
 		return (struct in_addr){0};
 	for (const struct ip_address *a = s->sources; !ip_address_equals(*a, address); a++)
 		turn += ip_address_is6(*a) == ip_address_is6(address) && is_floating(mesh, *a);
-	turn %= director_count(mesh, s) + (uint32_t)__builtin_popcount(s->replying_nodes);
-	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
-		if ((directs(s, i) || only_replies(s, i)) && rank_of(mesh, s, i) == turn)
-			return mesh->nodes[i].vtep;
-	return (struct in_addr){0};
+	directors = size_of(mesh, staying_directors(mesh, s));
+	turn %= directors + (uint32_t)__builtin_popcount(s->replying_nodes);
+	if (turn < directors)
+		return vtep_at_rank(mesh, staying_directors(mesh, s), turn);
+	return vtep_at_rank(mesh, ~s->replying_nodes, turn - directors);
 }
 
 uint32_t failover_port_share(const struct mesh *mesh, const struct static_service *s)
@@ -145,8 +166,8 @@ uint32_t failover_port_share(const struct mesh *mesh, const struct static_servic
 		return 0;
 	for (uint32_t i = 0; i < s->source_count; i++)
 		if (is_vip(mesh, s->sources[i]) || (is_by_arp(s) && failover_floats(mesh, s->sources[i])))
-			return rank_of(mesh, s, mesh->self) << LB_POOL_SHARE_SHIFT | (director_count(mesh, s) - 1)
-											 << LB_POOL_LAST_SHARE_SHIFT;
+			return rank_in(mesh, s->idle_nodes, mesh->self) << LB_POOL_SHARE_SHIFT | (director_count(mesh, s) - 1)
+												     << LB_POOL_LAST_SHARE_SHIFT;
 	return 0;
 }
 
@@ -242,7 +263,7 @@ static bool lacks_source(const struct mesh *mesh, const struct static_service *s
 				found[i] |= mesh_family_of(*a);
 	}
 	for (uint32_t i = 0; i < failover_node_count(mesh); i++)
-		if (directs(s, i) && families & ~found[i])
+		if (is_in(staying_directors(mesh, s), i) && families & ~found[i])
 			return true;
 	return false;
 }

@@ -103,8 +103,9 @@ struct static_service {
 	struct static_backend *named; /* only in force: the entries with a name, which `backends` then lacks */
 	uint32_t named_count;
 	uint32_t idle_nodes;     /* a bit for each of the first nodes that is no director with copies of its flows */
-	uint32_t replying_nodes; /* those of them that have the copies all the same, because they may hold one of its sources */
+	uint32_t replying_nodes; /* those that have the copies without directing it, because they may hold one of its sources */
 	bool has_spares;         /* some of its directors have no copies */
+	bool is_leaving;         /* this node directs it only for a handover, which its peers do not know */
 	bool has_stray_source;   /* a node without the copies may hold one of its sources */
 	bool is_reply_only;      /* this node does not direct it: it takes no clients and checks no servers, but passes replies */
 	uint32_t *owners;        /* how many meshes share its arrays; NULL: one */
@@ -136,7 +137,8 @@ struct mesh {
 	uint32_t floating_count;
 	uint16_t sync_port; /* 0: not given */
 	bool no_sync;
-	uint8_t families; /* of services that name none; 0: not given */
+	bool has_old_nodes; /* some may be of a release that has no reply-only services */
+	uint8_t families;   /* of services that name none; 0: not given */
 	struct static_node *nodes;
 	uint32_t node_count;  /* 0: this node is alone, and answers at all its addresses */
 	uint32_t spare_count; /* the last of the nodes, with which this one exchanges no flows */

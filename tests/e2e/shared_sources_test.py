@@ -9,6 +9,7 @@ import dataclasses
 import json
 import os
 import random
+import signal
 import socket
 import time
 import unittest
@@ -17,11 +18,13 @@ from balancers import Cluster
 from failover import SOURCES, in_both
 from premises import FAMILIES, WAIT_S, body_of
 from support import any_address, make_socket, send_until_answered, wait_for
+from lab import releases
 from lab.announced import announced
 from lab.connections import Connections
 from lab.machine import twin
 from lab.members import START_S
 from lab.servers import ECHO, ECMP, HTTP, LINES, VIP, service
+from lab.tools import BUILD
 
 SEED = int(os.environ.get("FL_SEED", time.time_ns() % 1_000_000))
 STEPS = 60 if os.environ.get("FL_LONG") else 12
@@ -79,11 +82,14 @@ class SharedSourcesTest(Cluster, unittest.TestCase):
     def held(self, host):
         return {address for address, row in announced(host).items() if row["state"] == "holder"}
 
+    def listed(self, host):
+        return [row for row in json.loads(host.fairlead("backends", "--json")) if row["state"] != "removed"]
+
     def wait_settled(self):
         hosts = self.running(set().union(*self.directors.values()))
 
         def directs(host):
-            return {row["service"] for row in json.loads(host.fairlead("backends", "--json")) if row["state"] == "active"}
+            return {row["service"] for row in self.listed(host) if row["state"] == "active"}
 
         def wanted(host):
             return {name for name, numbers in self.directors.items() if host in self.running(numbers)}
@@ -155,13 +161,56 @@ class SharedSourcesTest(Cluster, unittest.TestCase):
         self.route("c", [self.node])
         self.assertIsNone(body_of(self.client, ADDRESSES["c"]))
         self.assertEqual([self.metric(self.node, f'server_up{{service="{name}"') for name in "ac"], [2, 0])
-        self.assertIn("reply-only", self.node.fairlead("backends"))
+        self.assertEqual({(row["service"], row["state"]) for row in self.listed(self.node)},
+                         {("a", "active"), ("c", "reply-only")})
         self.assertIn("does not direct", self.run_on(self.node, "drain", "--local", "c", self.one.ip).stderr)
 
     def test_loss_of_the_only_node_that_directs_both(self):
         self.configure(b=(2, 3), c=(1, 2))
         self.open_everywhere()
         self.lose(2)
+        self.judge()
+
+    def test_director_that_is_left_out_gives_its_source_up_before_it_stops(self):
+        """The others open flows from that source at once."""
+        self.configure(b=ALL)
+        self.open_everywhere()
+        self.wait_copies()
+        self.route("b", self.running((2, 3)))
+        self.apply([self.entry("b", (2, 3))], floating=in_both(*SOURCES))
+        wait_for(lambda: not self.held(self.node), WAIT_S, "host1 holds no source")
+        self.assertEqual({row["state"] for row in self.listed(self.node)}, {"active"})
+        self.judge()
+
+    @unittest.skipIf(releases.why_missing(releases.LATEST), "the last release is not in this checkout")
+    def test_upgrade_moves_no_source_to_a_node_without_the_flows(self):
+        """In the old release the service whose random ID comes first deals. With `b`, host1 and host2 both claim a source."""
+        def restart(hosts, build):
+            for host in hosts:
+                host.kill_daemon(signal.SIGINT)
+                if build != BUILD:
+                    self.wipe(host)
+                host.use_build(build)
+                self.revive()
+
+        def b_is_first():
+            self.apply([], "--prune")
+            self.apply([self.entry("b", (2, 3))], floating=in_both(*SOURCES))
+            wait_for(lambda: SOURCES[0] in self.held(self.lab.host(2)), WAIT_S, "host2 holds the first source")
+            self.apply([self.entry("a", ALL)], floating=in_both(*SOURCES))
+            ids = dict(line.split() for line in self.node.fairlead("service", "ls", "--format", "{{.Name}} {{.ID}}").splitlines())
+            return ids["b"] < ids["a"]
+        self.addCleanup(restart, self.lab.hosts, BUILD)
+        restart(self.lab.hosts, releases.build(releases.LATEST))
+        self.assertTrue(any(b_is_first() for _ in range(30)))
+        self.directors = {"b": (2, 3)}
+        self.open_everywhere()
+        for host in reversed(self.lab.hosts):
+            time.sleep(2)  # for the copies
+            restart([host], BUILD)
+            self.judge()
+        self.directors["a"] = ALL
+        self.wait_settled()
         self.judge()
 
     def test_apply_warns_for_a_service_that_it_leaves_alone(self):
