@@ -28,6 +28,7 @@ from lab.tools import BUILD
 
 SEED = int(os.environ.get("FL_SEED", time.time_ns() % 1_000_000))
 STEPS = 60 if os.environ.get("FL_LONG") else 12
+RELIEF_S = 6  # a standby that outranks a holder has relieved it by then, even without its flows
 NETWORK = VIP.rsplit(".", 1)[0]
 ADDRESSES = {"a": f"{NETWORK}.71", "b": f"{NETWORK}.72", "c": twin(f"{NETWORK}.73")}
 ALL, PAIRS = (1, 2, 3), ((1, 2), (1, 3), (2, 3))
@@ -206,8 +207,8 @@ class SharedSourcesTest(Cluster, unittest.TestCase):
         self.directors = {"b": (2, 3)}
         self.open_everywhere()
         for host in reversed(self.lab.hosts):
-            time.sleep(2)  # for the copies
             restart([host], BUILD)
+            time.sleep(RELIEF_S)
             self.judge()
         self.directors["a"] = ALL
         self.wait_settled()

@@ -115,6 +115,7 @@ LONGER = (
     "e2e/edge_test.NodeTest.test_neighbours_*",  # unit test neighbours
     "e2e/ejection_test",  # balancing_test
     "e2e/growth_peers_test.PairTest.test_holder_*",  # test_small_tables_grow_and_lose_no_copy
+    "e2e/growth_peers_test.ReturnTest",  # upgrade_test
     "e2e/growth_peers_test.UpgradedClusterTest",  # ClusterTest, upgrade_test
     "e2e/in_force_test",  # site_faults_test
     "e2e/ipv6_nodes_test.ClusterTest",  # StaticPairTest
