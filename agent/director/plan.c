@@ -179,6 +179,7 @@ static void add_pools(struct director *d, struct dp_plan *plan)
 		} else if (has_tasks(&s)) {
 			s.balancing = mesh_parts_beside_servers(&s);
 			s.balancing.announce = BALANCING_ANNOUNCE_NONE;
+			s.is_directed_elsewhere = true;
 			plan->services[kept++] = s;
 		}
 		pool++;

@@ -46,6 +46,7 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 		pool = &list->pools[id];
 		if (!id || *pool->service)
 			continue;
+		pool->has_tasks = pool->ports && t->settings[f.port.ring].task_share;
 		snprintf(pool->service, sizeof(pool->service), "%.63s", name ? name : frontends_text(t, &f).text);
 	}
 }
@@ -200,7 +201,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	if (row->entry.state == LB_SERVER_REMOVED)
 		return;
 	if (row->is_reply_only) {
-		row->state = "reply-only";
+		row->state = "replies";
 		row->usable = false;
 		return;
 	}

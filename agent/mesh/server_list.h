@@ -21,7 +21,7 @@ struct server_row {
 	struct ip_address address;         /* likewise */
 	struct ip_address real;            /* as in the tables */
 	struct ip_address gateway, source; /* of its route; the gateway may be the server */
-	/* "active", "drain", "failed", "ejected", "standby", "down", "removed", "no-route" or "reply-only" */
+	/* "active", "drain", "failed", "ejected", "standby", "down", "removed", "no-route" or "replies" */
 	const char *state;
 	bool usable; /* it takes new connections */
 	bool backup;
@@ -45,6 +45,7 @@ struct server_pool {
 	bool tcp, udp;
 	bool ipv6;                   /* it is published for IPv6 clients */
 	bool is_reply_only;          /* only other nodes direct it */
+	bool has_tasks;              /* that take connections beside the servers */
 	uint32_t primaries, backups; /* usable ones */
 };
 

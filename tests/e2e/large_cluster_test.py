@@ -70,7 +70,7 @@ class LargeClusterTest(Cluster, unittest.TestCase):
         one, two, *rest, _ = self.lab.hosts
         sharing = [on((one, two), "a", 8001, sources=SOURCES), on((two, last), "b", 8002, sources=SOURCES)]
         self.assertNotIn("warning", self.apply(sharing, floating=SOURCES))
-        wait_for(lambda: "reply-only" in last.fairlead("backends"), START_S, "the last node has the flows of both")
+        wait_for(lambda: "replies" in last.fairlead("backends"), START_S, "the last node has the flows of both")
         self.apply([on(rest, "c", 8003)], floating=SOURCES)
         wait_for(lambda: "more than 16 nodes copy" in self.run_on(last, "doctor").stdout, START_S, "doctor names the cause")
         self.assertIn("more than 16 nodes copy", self.apply([on((one, last), "d", 8004, sources=SOURCES)], floating=SOURCES))

@@ -6,6 +6,7 @@ breaks, each of its directors opens new ones from a floating source of its own, 
 """
 import contextlib
 import dataclasses
+import functools
 import json
 import os
 import random
@@ -13,16 +14,17 @@ import signal
 import socket
 import time
 import unittest
+import unittest.mock
 
 from balancers import Cluster
 from failover import SOURCES, in_both
 from premises import FAMILIES, WAIT_S, body_of
 from support import any_address, make_socket, send_until_answered, wait_for
-from lab import releases
+from lab import bundle, image, releases
 from lab.announced import announced
 from lab.connections import Connections
 from lab.machine import twin
-from lab.members import START_S
+from lab.members import START_S, make_members
 from lab.servers import ECHO, ECMP, HTTP, LINES, VIP, service
 from lab.tools import BUILD
 
@@ -41,7 +43,7 @@ class Flows:
     answers: dict  # a UDP socket: its server, and the source that this server sees
 
 
-class SharedSourcesTest(Cluster, unittest.TestCase):
+class Sharing(Cluster):
     def setUp(self):
         super().setUp()
         self.router.run(ECMP.replace("ipv4", "ipv6"))
@@ -51,7 +53,7 @@ class SharedSourcesTest(Cluster, unittest.TestCase):
     def entry(self, name, numbers, sources=SOURCES):
         """`c` has IPv6 clients. All have servers of both families."""
         made = service(name, LINES, LINES, [{"address": self.one.ip}, {"address": self.two.ip6}], addresses=[ADDRESSES[name]],
-                       announce="route", scheduler="rr", sources=in_both(*sources), check={"type": "tcp", "port": HTTP})
+                       announce="route", scheduler="wrr", sources=in_both(*sources), check={"type": "tcp", "port": HTTP})
         made["ports"] += [{"published": HTTP}, {"published": ECHO, "protocol": "udp"}]
         if numbers != ALL:
             made["constraints"] = [f"node.hostname!=host{number}" for number in ALL if number not in numbers]
@@ -84,7 +86,7 @@ class SharedSourcesTest(Cluster, unittest.TestCase):
         return {address for address, row in announced(host).items() if row["state"] == "holder"}
 
     def listed(self, host):
-        return [row for row in json.loads(host.fairlead("backends", "--json")) if row["state"] != "removed"]
+        return [row for row in json.loads(host.fairlead("backends", "--json")) if row["kind"] == "server" and row["state"] != "removed"]
 
     def wait_settled(self):
         hosts = self.running(set().union(*self.directors.values()))
@@ -152,6 +154,8 @@ class SharedSourcesTest(Cluster, unittest.TestCase):
         self.wait_settled()
         self.route_all()
 
+
+class SharedSourcesTest(Sharing, unittest.TestCase):
     def test_source_moves_to_a_node_that_a_new_service_brings_in(self):
         self.configure(c=(2, 3))
         self.open_everywhere()
@@ -163,7 +167,7 @@ class SharedSourcesTest(Cluster, unittest.TestCase):
         self.assertIsNone(body_of(self.client, ADDRESSES["c"]))
         self.assertEqual([self.metric(self.node, f'server_up{{service="{name}"') for name in "ac"], [2, 0])
         self.assertEqual({(row["service"], row["state"]) for row in self.listed(self.node)},
-                         {("a", "active"), ("c", "reply-only")})
+                         {("a", "active"), ("c", "replies")})
         self.assertIn("does not direct", self.run_on(self.node, "drain", "--local", "c", self.one.ip).stderr)
 
     def test_loss_of_the_only_node_that_directs_both(self):
@@ -235,6 +239,33 @@ class SharedSourcesTest(Cluster, unittest.TestCase):
                 self.configure(**directors)
             self.judge()
             self.open_everywhere()
+
+
+class BesideTasksTest(Sharing, unittest.TestCase):
+    """A node keeps a service for its tasks after it has ceased to direct it, and with it the flows that it had."""
+
+    @classmethod
+    def setUpClass(cls):
+        with unittest.mock.patch("premises.make_members", functools.partial(make_members, arguments=())):
+            super().setUpClass()
+
+    def test_node_that_keeps_only_the_tasks_gives_its_source_up(self):
+        image.lineserver(self.lab.static / "lines.tar", self.lab.tools)
+        for host in self.lab.hosts:
+            host.docker("load", "-i", self.lab.static / "lines.tar")
+        self.configure(b=ALL)
+        self.open_everywhere()
+        self.node.docker("service", "create", "-d", "--no-resolve-image", "--name", "b2", "--mode", "global", "--label", "fairlead.lb.canary-of=b",
+                         "--label", "fairlead.lb.share=0%", "--mount", f"type=bind,source={self.lab.static},target=/static",
+                         "lineserver", *bundle.lineserver_command(LINES, ipv6=True), timeout=START_S)
+        wait_for(lambda: len(self.node.engine.tasks("b2")) == self.hosts, START_S, "the tasks run")
+        for directors in {"a": ALL, "b": (2, 3)}, {"b": (2, 3)}:
+            self.wait_copies()
+            self.configure(**directors)
+            self.judge()
+            self.open_everywhere()
+            self.assertNotIn("no server takes", self.run_on(self.node, "doctor").stdout)
+        self.assertEqual(announced(self.node), {})
 
 
 if __name__ == "__main__":

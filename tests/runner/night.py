@@ -143,6 +143,7 @@ LONGER = (
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
     "e2e/scale_test",  # connections_test.ClusterTest
     "e2e/server_names_test.StaticNamesTest.test_answer_*",  # ClusterNamesTest
+    "e2e/shared_sources_test.BesideTasksTest",  # SharedSourcesTest, servers_to_tasks_test
     "e2e/shared_sources_test.SharedSourcesTest.test_random_*",  # its other cases
     "e2e/shared_sources_test.SharedSourcesTest.test_upgrade_*",  # failover_test.OldPeerTest
     "e2e/shortage_test",  # the unit tests named refused

@@ -105,10 +105,18 @@ static void judge_servers(json_t *all, const struct facts *f, const struct rule 
 	    json_sprintf("%s (and %u more servers)", json_string_value(json_object_get(last, "message")), count - NAMED_MAX));
 }
 
+/* The tasks have replaced the servers, or only other nodes direct those. */
+static bool is_left_to_tasks(const struct server_list *list, const struct server_pool *pool)
+{
+	const bool lists_none = !pool->count || list->rows[pool->first].entry.state == LB_SERVER_REMOVED;
+
+	return pool->is_reply_only || (pool->has_tasks && lists_none);
+}
+
 static void judge_pools(json_t *all, const struct server_list *list)
 {
 	for (const struct server_pool *pool = list->pools; pool < list->pools + LB_POOLS_MAX; pool++) {
-		if (!pool->ports || pool->primaries)
+		if (!pool->ports || pool->primaries || is_left_to_tasks(list, pool))
 			continue;
 		findings_add(all, pool->backups ? FINDING_WARNING : FINDING_FAULT, "servers", "%s: %s", pool->service,
 			     pool->backups ? "only backup servers take new connections" : "no server takes new connections");

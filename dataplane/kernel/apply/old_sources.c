@@ -129,7 +129,7 @@ static void list_pools(struct old_sources *old, const struct lb_director_tables 
 		const char *name = mesh->services[i].name;
 		const uint32_t pool = director_find(t, ring_name(name, strlen(name)));
 
-		if (pool)
+		if (pool && !mesh->services[i].is_directed_elsewhere)
 			old->pools[pool / 64] |= 1ULL << pool % 64;
 	}
 }
