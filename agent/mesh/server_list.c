@@ -46,7 +46,7 @@ static void name_pools(struct server_list *list, const struct lb_tables *t, cons
 		pool = &list->pools[id];
 		if (!id || *pool->service)
 			continue;
-		pool->has_tasks = pool->ports && t->settings[f.port.ring].task_share;
+		pool->has_tasks = pool->ports && t->settings[f.port.ring].task_share > 1; /* 1: a share of none */
 		snprintf(pool->service, sizeof(pool->service), "%.63s", name ? name : frontends_text(t, &f).text);
 	}
 }

@@ -249,6 +249,15 @@ class BesideTasksTest(Sharing, unittest.TestCase):
         with unittest.mock.patch("premises.make_members", functools.partial(make_members, arguments=())):
             super().setUpClass()
 
+    def narrow_to(self, **directors):
+        self.wait_copies()
+        self.configure(**directors)
+        self.judge()
+        self.open_everywhere()
+
+    def misses_servers(self, host):
+        return "no server takes new connections" in self.run_on(host, "doctor").stdout
+
     def test_node_that_keeps_only_the_tasks_gives_its_source_up(self):
         image.lineserver(self.lab.static / "lines.tar", self.lab.tools)
         for host in self.lab.hosts:
@@ -259,13 +268,16 @@ class BesideTasksTest(Sharing, unittest.TestCase):
                          "--label", "fairlead.lb.share=0%", "--mount", f"type=bind,source={self.lab.static},target=/static",
                          "lineserver", *bundle.lineserver_command(LINES, ipv6=True), timeout=START_S)
         wait_for(lambda: len(self.node.engine.tasks("b2")) == self.hosts, START_S, "the tasks run")
-        for directors in {"a": ALL, "b": (2, 3)}, {"b": (2, 3)}:
-            self.wait_copies()
-            self.configure(**directors)
-            self.judge()
-            self.open_everywhere()
-            self.assertNotIn("no server takes", self.run_on(self.node, "doctor").stdout)
+
+        self.narrow_to(a=ALL, b=(2, 3))
+        self.assertFalse(self.misses_servers(self.node))
+        self.narrow_to(b=(2, 3))
         self.assertEqual(announced(self.node), {})
+
+        self.apply([self.entry("b", (2, 3)) | {"backends": []}], floating=in_both(*SOURCES))
+        self.assertTrue(self.misses_servers(self.lab.host(2)))
+        self.node.docker("service", "update", "-d", "--label-add", "fairlead.lb.share=30%", "b2")
+        wait_for(lambda: not any(map(self.misses_servers, self.lab.hosts)), WAIT_S, "doctor counts the tasks")
 
 
 if __name__ == "__main__":
