@@ -112,6 +112,8 @@ class ReferenceTest(unittest.TestCase):
     def test_examples(self):
         files = [*manual.mesh_files(), FULL]
         self.assertEqual(fits_schema(files), [True] * len(files))
+        for service in (service for mesh in files for service in mesh["services"]):
+            service.pop("constraints", None)  # only a cluster takes them, as in shared_sources_test
         self.assertEqual([self.refusal(mesh, *(("--node", "host1") if "nodes" in mesh else ())) for mesh in files], [""] * len(files))
 
     def test_schema_and_daemon_agree_on_shapes(self):

@@ -20,7 +20,7 @@ from balancers import Cluster
 from failover import SOURCES, in_both
 from premises import FAMILIES, WAIT_S, body_of
 from support import any_address, make_socket, send_until_answered, wait_for
-from lab import bundle, image, releases
+from lab import bundle, image, manual, releases
 from lab.announced import announced
 from lab.connections import Connections
 from lab.machine import twin
@@ -217,6 +217,11 @@ class SharedSourcesTest(Sharing, unittest.TestCase):
         self.directors["a"] = ALL
         self.wait_settled()
         self.judge()
+
+    def test_example_of_the_manual(self):
+        [example] = [mesh for mesh in manual.mesh_files("failover.md") if "floating" in mesh]
+        self.assertNotIn("warning", self.apply(**example))
+        self.assertEqual({(row["service"], row["state"]) for row in self.listed(self.node)}, {("web", "active"), ("admin", "replies")})
 
     def test_apply_warns_for_a_service_that_it_leaves_alone(self):
         self.apply([self.entry("b", (2, 3), SOURCES[:2])], floating=in_both(*SOURCES))
