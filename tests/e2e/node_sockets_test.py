@@ -22,6 +22,7 @@ PROGRAM = """
 import errno, socket
 for kind, call, own, peer in {}:
     with socket.socket(socket.AF_INET6 if ":" in own[0] else socket.AF_INET, kind) as made:
+        made.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)  # else its TIME-WAIT would keep the port from other tests
         made.settimeout(5)
         made.bind(own)
         try:
