@@ -2,7 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_CONN_INSERT_H
 #define FL_LBTABLES_DIRECTOR_LB_CONN_INSERT_H
 /* Adds an entry to the flow table (lb_conn.h), in a free place or in that of an entry that gives way. */
-#include "lbtables/director/lb_conn.h"
+#include "lbtables/director/lb_forgotten.h"
 #include "lbtables/lb_reason.h"
 
 /* With so many half-open flows among a key's 16 entries there is a SYN flood, and the oldest of them gives way at any age. */
@@ -96,6 +96,7 @@ lb_cold int lb_conn_evict(struct lb_env *env, const struct lb_lookup *l)
 		return false;
 	if (best >> 32 == LB_RANK_LAST_RESORT)
 		lb_env_count(env, LB_REASON_FLOW_EVICTED);
+	lb_forgotten_note(env, word, (uint32_t)(l->conn.word >> 32));
 	return lb_conn_remove(env, best & LB_RANK_INDEX, word);
 }
 

@@ -32,7 +32,7 @@ lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, u
 	if ((word & LB_CONN_ANSWERED) || !lb_conn_is_masqueraded(flow))
 		return false;
 	if (word & LB_CONN_REPLY)
-		return !(tcp_flags & (LB_TCP_SYN | LB_TCP_RST));
+		return !(tcp_flags & LB_TCP_SYN);
 	return (tcp_flags & LB_TCP_SYN) && !(options & LB_POOL_RESTS_PORTS);
 }
 
@@ -169,6 +169,18 @@ lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_EDIT;
 }
 
+/*
+ * For a server's reset that lb_forgotten.h doubts. The flow fares as after the client's own reset, so the repeated SYN keeps its
+ * port. The refusal counts, for the second one comes too late for that.
+ */
+lb_inline int lb_track_withhold(struct lb_env *env, struct lb_directed *d)
+{
+	lb_outcome_server_withheld(env, d->flow.conn.word, d->now);
+	d->state = LB_CONN_RESET;
+	lb_direct_note(env, d, 0);
+	return LB_DIRECT_DROP;
+}
+
 /* Judges d->segment. Returns as lb_track, but LB_DIRECT_SKIP for a reply that changes no state. */
 lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 {
@@ -182,6 +194,8 @@ lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 		/* The server still has the port's last connection. Its bare ACK makes the client reset that. */
 		if (action == LB_DIRECT_TO_CLIENT && !(flags & (LB_TCP_SYN | LB_TCP_RST)))
 			return lb_segment_payload(&d->segment) || (flags & LB_TCP_FIN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
+		if (action == LB_DIRECT_TO_CLIENT && (flags & LB_TCP_RST) && lb_forgotten_may_refuse(env, d))
+			return lb_track_withhold(env, d);
 		if (action == LB_DIRECT_TO_SERVER && d->opening && !(options & LB_POOL_RESTS_PORTS))
 			action = lb_track_syn(env, d);
 	}

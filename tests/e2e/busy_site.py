@@ -42,6 +42,13 @@ listen web
 """
 
 
+def narrow_ports(node, count):
+    """No setting gives so few source ports. A write of the tables would undo it, so they must have a fixed size."""
+    value = json.loads(node.output(f"bpftool -j map lookup {DIRECTOR}"))["value"]
+    value[SHARED_COUNT_AT:SHARED_COUNT_AT + 2] = [hex(byte) for byte in count.to_bytes(2, sys.byteorder)]
+    node.run(["bpftool", "map", "update", *DIRECTOR.split(), "value", *value])
+
+
 class Site:
     def __init__(self, arguments=(), offloads=False):
         self.lab = lab = Lab(hosts=1, clients=2, offloads=offloads)
@@ -80,11 +87,8 @@ class Site:
         wait_for(lambda: self.client.flows(self.target, 12, wait_ms=300).answers.keys() == {"web1", "web2"}, WAIT_S, "both answer")
 
     def start_with_few_ports(self, count):
-        """No setting gives so few. A write of the tables would undo it, so they have a fixed size."""
         self.restart(limits={"flows": 1 << 16})
-        value = json.loads(self.node.output(f"bpftool -j map lookup {DIRECTOR}"))["value"]
-        value[SHARED_COUNT_AT:SHARED_COUNT_AT + 2] = [hex(byte) for byte in count.to_bytes(2, sys.byteorder)]
-        self.node.run(["bpftool", "map", "update", *DIRECTOR.split(), "value", *value])
+        narrow_ports(self.node, count)
 
     @contextlib.contextmanager
     def haproxy(self):

@@ -83,6 +83,24 @@ static void without_replies_only_the_ack_is_known(void **state)
 	}
 }
 
+static void withheld_refusal_counts_once(void **state)
+{
+	struct outcome syn;
+
+	(void)state;
+	serve_and_count(LB_FORWARD_FULLNAT);
+	bed->tables.director.director->shared_count = 1;
+	syn = bed_request(bed, client(0), TCP_SYN);
+	bed_reply(bed, &syn, TCP_SYN | TCP_ACK);
+	pass(6);
+	syn = bed_request(bed, client(1), TCP_SYN);
+	assert_int_equal(bed_reply(bed, &syn, TCP_RST | TCP_ACK).action, LB_DIRECT_DROP);
+	pass(1);
+	bed_request(bed, client(1), TCP_SYN);
+	assert_int_equal(bed_reply(bed, &syn, TCP_RST | TCP_ACK).action, LB_DIRECT_TO_CLIENT);
+	assert_outcomes(epoch() + 3, .attempts = 2, .answered = 1, .refused = 1);
+}
+
 static void forged_syns_and_datagrams_are_not_awaited(void **state)
 {
 	struct tuple martian = client(0);
@@ -139,6 +157,7 @@ int main(void)
 	    CASE(each_outcome_counts_once),
 	    CASE(an_answer_in_the_next_tick_is_in_time),
 	    CASE(without_replies_only_the_ack_is_known),
+	    CASE(withheld_refusal_counts_once),
 	    CASE(forged_syns_and_datagrams_are_not_awaited),
 	    cmocka_unit_test(in_and_across_both_families),
 	};

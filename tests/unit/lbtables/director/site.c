@@ -263,6 +263,7 @@ static void at_client(struct site *s, const struct segment *in)
 	if (id == FORGED)
 		return;
 	if (in->flags & TCP_RST) {
+		s->figures.turned_away += k->state == SYN_SENT && in->ack == k->first + 1;
 		if (k->state == SYN_SENT ? in->ack == k->first + 1 : k->state != CLOSED && in->seq == k->expected)
 			close_socket(s, k);
 	} else if (k->state == CLOSED || (k->state == SYN_SENT && in->ack != k->first + 1)) {
@@ -300,6 +301,12 @@ static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 
 	if (k->state == SYN_RECEIVED && in->seq + 1 == k->expected) {
 		transmit(s, k, k->first);
+		return;
+	}
+	if (k->state == SYN_RECEIVED && in->seq - k->expected < s->options.window) { /* tcp_check_req of Linux */
+		s->figures.collided += in->connection != FORGED;
+		*k = (struct socket){k->tuple, CLOSED, in->connection, .expected = in->seq + 1, .is_server = true};
+		send_segment(s, k, 0, TCP_RST | TCP_ACK, 0);
 		return;
 	}
 	if (k->state == SYN_RECEIVED && s->options.backlog) {

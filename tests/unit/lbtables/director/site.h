@@ -19,6 +19,7 @@ struct site_options {
 	uint32_t flood_rate; /* forged SYNs a second */
 	bool freebsd;        /* its TIME-WAIT ignores timestamps and resets, and refuses in silence */
 	bool backlog;        /* the server keeps forged handshakes and sends no cookies */
+	uint32_t window;     /* of a handshake that it keeps: it resets another SYN whose number lies within */
 	struct director_options service;
 };
 
@@ -26,6 +27,8 @@ struct site_figures {
 	uint32_t completed, failed; /* the client has got the whole response, or a reset or nothing */
 	uint32_t late;              /* handshakes that needed a repeated SYN */
 	uint32_t refused;           /* SYNs, by the server's TIME-WAIT */
+	uint32_t collided;          /* real SYNs that the server has reset, for they lay in another handshake's window */
+	uint32_t turned_away;       /* clients whose SYN has got a reset */
 	uint32_t dropped;           /* real SYNs, by the director */
 	uint32_t reused;            /* SYNs that ended a TIME-WAIT */
 	uint32_t unstamped, turned; /* SYNs that lost their timestamp; PROXY headers made of a server's segment */

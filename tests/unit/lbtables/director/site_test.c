@@ -119,6 +119,31 @@ static void flood_that_fits_the_servers_backlog(void **state)
 	}
 }
 
+/* With Linux's window one SYN in 67,000 is reset; here it is one in 16. The small table evicts handshakes before ports run out. */
+static void forged_handshakes_refuse_no_client(void **state)
+{
+	static const struct {
+		uint32_t groups;
+		uint16_t flags;
+	} nodes[] = {{GROUPS, 0}, {GROUPS, LB_POOL_PROXY}, {FIRST_GROUPS, 0}};
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(nodes) / sizeof(nodes[0]); i++) {
+		const struct site_options o = {.rate = 500,
+					       .clients = 50,
+					       .delay_ms = 2,
+					       .flood_rate = 20000,
+					       .backlog = true,
+					       .window = 1U << 28,
+					       .service.flags = nodes[i].flags};
+		const struct site_figures f = run(o, nodes[i].groups, seconds + 4);
+
+		assert_true(f.collided > 30);
+		assert_int_equal(f.turned_away, 0);
+		assert_in_range(f.failed, 0, f.completed / 100);
+	}
+}
+
 /* A client's socket, as its server has seen it. */
 struct datagrams {
 	struct tuple client;
@@ -219,6 +244,7 @@ int main(void)
 	    cmocka_unit_test(ports_rest_without_reuse),
 	    cmocka_unit_test(flood_leaves_real_clients_their_ports),
 	    cmocka_unit_test(flood_that_fits_the_servers_backlog),
+	    cmocka_unit_test(forged_handshakes_refuse_no_client),
 	    CASE(udp_replies_reach_their_own_client),
 	    CASE(dns_frees_a_port_with_its_last_reply),
 	};
