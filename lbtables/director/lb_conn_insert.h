@@ -2,7 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_CONN_INSERT_H
 #define FL_LBTABLES_DIRECTOR_LB_CONN_INSERT_H
 /* Adds an entry to the flow table (lb_conn.h), in a free place or in that of an entry that gives way. */
-#include "lbtables/director/lb_forgotten.h"
+#include "lbtables/director/lb_conn.h"
 #include "lbtables/lb_reason.h"
 
 /* With so many half-open flows among a key's 16 entries there is a SYN flood, and the oldest of them gives way at any age. */
@@ -20,6 +20,16 @@ lb_inline struct lb_conn lb_conn_copy(const struct lb_conn *entry, uint64_t word
 				.word = word};
 }
 
+/* Is it the new flow's own entry for replies, or either entry of the flow that a record is added for? */
+lb_inline bool lb_conn_belongs_to(const struct lb_conn *conn, int32_t idle, const struct lb_conn *added)
+{
+	const bool is_record = (added->word & LB_CONN_RECORD) == LB_CONN_RECORD;
+
+	if (conn->to_ports == lb_swap_ports(added->ports) && conn->to_addrs == lb_swap_addrs(added->addrs))
+		return idle <= 0 || is_record;
+	return is_record && conn->ports == added->ports && conn->addrs == added->addrs;
+}
+
 /* How readily the entry at index gives way to a new one, above its index: mostly for how long it has been ready. 0: it is not. */
 lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const struct lb_conn *added)
 {
@@ -32,8 +42,8 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const s
 	if (!entry || !conn.word)
 		return 0;
 	conn = lb_conn_copy(entry, conn.word);
-	if (conn.to_ports == lb_swap_ports(added->ports) && conn.to_addrs == lb_swap_addrs(added->addrs) && idle <= 0)
-		return 0; /* the new flow's own entry for replies */
+	if (lb_conn_belongs_to(&conn, idle, added))
+		return 0;
 	index |= (uint32_t)lb_conn_is_half_open(conn.word) << LB_RANK_HALF_OPEN_BIT;
 	is_masqueraded = lb_conn_is_masqueraded(&conn);
 	__asm__ __volatile__("" : "+r"(is_masqueraded)); /* one stack slot, not one for each field */
@@ -96,7 +106,6 @@ lb_cold int lb_conn_evict(struct lb_env *env, const struct lb_lookup *l)
 		return false;
 	if (best >> 32 == LB_RANK_LAST_RESORT)
 		lb_env_count(env, LB_REASON_FLOW_EVICTED);
-	lb_forgotten_note(env, word, (uint32_t)(l->conn.word >> 32));
 	return lb_conn_remove(env, best & LB_RANK_INDEX, word);
 }
 

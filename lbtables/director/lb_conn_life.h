@@ -104,11 +104,11 @@ lb_inline bool lb_conn_is_masqueraded(const struct lb_conn *conn)
 	return conn->word & LB_CONN_REPLY ? (addrs >> 32 | ports >> 16) != 0 : ((uint32_t)addrs | (uint16_t)ports) != 0;
 }
 
-lb_inline struct lb_pool *lb_conn_pool(struct lb_env *env, uint64_t word)
+lb_inline const struct lb_pool *lb_conn_pool(struct lb_env *env, uint64_t word)
 {
 	const struct lb_server *server = lb_env_server(env, lb_conn_server(word));
 
-	return server ? lb_env_pool(env, LB_PEEK(server->pool)) : (struct lb_pool *)0;
+	return server ? lb_env_pool(env, LB_PEEK(server->pool)) : (const struct lb_pool *)0;
 }
 
 lb_inline uint32_t lb_conn_options(struct lb_env *env, uint64_t word)

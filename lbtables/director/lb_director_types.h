@@ -154,12 +154,11 @@ enum { LB_POOL_SHARE_SHIFT = 8, LB_POOL_LAST_SHARE_SHIFT = 12, LB_POOL_SHARES_MA
 
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
 struct lb_pool {
-	uint64_t members; /* in the order of IPVS's list: the last configured server comes first */
-	uint64_t ring;    /* empty unless the scheduler hashes */
-	/* The data plane's: a tick, for lb_forgotten.h. The programs of earlier releases write both words. */
-	uint32_t forgotten_until, reserved;
-	uint64_t name;   /* hash of the service's name; 0: the entry is free */
-	uint64_t digest; /* the writer's: of the input of members and ring */
+	uint64_t members;  /* in the order of IPVS's list: the last configured server comes first */
+	uint64_t ring;     /* empty unless the scheduler hashes */
+	uint64_t reserved; /* the programs of earlier releases write it */
+	uint64_t name;     /* hash of the service's name; 0: the entry is free */
+	uint64_t digest;   /* the writer's: of the input of members and ring */
 	uint32_t affinity_ticks;
 	uint16_t top, step; /* wrr: the first round's least weight, and the distance between rounds. rr: 0 */
 	uint8_t scheduler;  /* enum lb_pool_scheduler */

@@ -58,15 +58,6 @@ lb_inline void lb_outcome_server_syn(struct lb_env *env, const struct lb_conn *f
 		lb_outcome_server_step(env, lb_conn_outcome_name(flow), 0, flow->word);
 }
 
-/* The server has refused the SYN of the entry with this word, but the flow goes on. Its next change ends the wait. */
-lb_inline void lb_outcome_server_withheld(struct lb_env *env, uint64_t word, uint32_t now)
-{
-	struct lb_outcome_counters *c = lb_env_server_outcomes(env, lb_conn_server(word));
-
-	if (c && lb_conn_idle(word, now) < LB_EPOCHS_IN_TIME)
-		c->refused++;
-}
-
 /* This CPU has replaced the word of any entry. */
 lb_inline void lb_outcome_touched(struct lb_env *env, const struct lb_conn *entry, uint64_t old, uint64_t next)
 {

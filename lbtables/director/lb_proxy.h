@@ -77,11 +77,10 @@ lb_cold int lb_proxy_write(struct lb_env *env, struct lb_directed *d)
 	return 1;
 }
 
-/* The server's segment becomes the header, and d->flow a translation that swaps its addresses and ports. */
+/* The server's segment becomes the header. */
 lb_inline void lb_proxy_turn(struct lb_env *env, struct lb_directed *d)
 {
 	struct lb_segment *s = &d->segment;
-	struct lb_conn *flow = &d->flow.conn;
 
 	if (s->stamp_at) {
 		uint8_t *stamps = s->tcp + lb_segment_stamp_at(s);
@@ -95,9 +94,7 @@ lb_inline void lb_proxy_turn(struct lb_env *env, struct lb_directed *d)
 	lb_store16(s->tcp + LB_TCP_WINDOW, (uint16_t)d->record.conn.to_ports);
 	lb_segment_put(s, LB_TCP_ACK_SEQ, d->record.conn.numbers[1]);
 	lb_proxy_write(env, d);
-	flow->to_addrs = lb_swap_addrs(flow->addrs);
-	flow->to_ports = lb_swap_ports(flow->ports);
-	flow->word = (flow->word & ~(uint64_t)(LB_CONN_REPLY | LB_CONN_IPV6)) | (s->ipv6 ? LB_CONN_IPV6 : 0);
+	lb_segment_turn(s, &d->flow.conn);
 }
 
 /* These return enum lb_direct_action, and adjust d->state. LB_DIRECT_OPEN: the SYN needs a new flow. */

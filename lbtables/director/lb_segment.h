@@ -5,7 +5,7 @@
  * Reads a TCP header into struct lb_segment, and makes a whole segment of that copy: LB_DIRECT_EDIT. The edited segment has no
  * payload of the original. A target applies it before the translation, so it has the family and ports that it arrived with.
  */
-#include "lbtables/director/lb_director_types.h"
+#include "lbtables/director/lb_conn.h"
 #include "lbtables/packet/lb_syn.h"
 
 enum { LB_TCP_PSH = 0x08, LB_TCP_STAMP_LEN = 10 };
@@ -136,6 +136,14 @@ lb_cold int lb_segment_read(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_seg
 	s->numbers.is_stamped = s->stamp_at;
 	s->numbers.stamp = lb_segment_get(s, lb_segment_stamp_at(s));
 	return 1;
+}
+
+/* Sends a server's edited segment back to it: flow becomes a translation that swaps the addresses and ports. */
+lb_inline void lb_segment_turn(const struct lb_segment *s, struct lb_conn *flow)
+{
+	flow->to_addrs = lb_swap_addrs(flow->addrs);
+	flow->to_ports = lb_swap_ports(flow->ports);
+	flow->word = (flow->word & ~(uint64_t)(LB_CONN_REPLY | LB_CONN_IPV6)) | (s->ipv6 ? LB_CONN_IPV6 : 0);
 }
 
 /* Completes the IP header and the checksums of an edited segment. With LB_ENV_SKB the TCP checksum is left 0. */

@@ -107,10 +107,7 @@ lb_cold int lb_port_yields_tcp(struct lb_env *env, struct lb_directed *d, uint32
 	}
 	if (!lb_port_has_lapsed(env, d) && d->lapsed <= LB_PORT_FLOODED)
 		return 0;
-	if (d->tried < LB_PORT_TRIED_SOME)
-		return 0;
-	lb_forgotten_note(env, word, d->now);
-	return 1;
+	return d->tried >= LB_PORT_TRIED_SOME;
 }
 
 /*

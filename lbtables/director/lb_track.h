@@ -4,6 +4,7 @@
 /* Follows a flow that has been found: its state, and the numbers of its handshake and its close. */
 #include "lbtables/director/lb_note.h"
 #include "lbtables/director/lb_open.h"
+#include "lbtables/director/lb_refusal.h"
 #include "lbtables/packet/lb_packet6.h"
 
 /* Is it a segment of a close that the port's lease follows? */
@@ -29,11 +30,13 @@ lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, u
 		return !(word & LB_CONN_REPLY) &&
 		       ((tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)) || (word & LB_CONN_FINS) == LB_CONN_FINS);
 	}
-	if ((word & LB_CONN_ANSWERED) || !lb_conn_is_masqueraded(flow))
+	if (word & LB_CONN_ANSWERED)
+		return (tcp_flags & LB_TCP_RST) && (word & LB_CONN_REPLY) && lb_refusal_is_possible(word);
+	if (!lb_conn_is_masqueraded(flow))
 		return false;
 	if (word & LB_CONN_REPLY)
-		return !(tcp_flags & LB_TCP_SYN);
-	return (tcp_flags & LB_TCP_SYN) && !(options & LB_POOL_RESTS_PORTS);
+		return !(tcp_flags & LB_TCP_SYN) || !(word & LB_CONN_AWAITED);
+	return tcp_flags & LB_TCP_SYN;
 }
 
 /* 1: lb_track_datagram goes on with this UDP reply or ICMP error. */
@@ -169,16 +172,17 @@ lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_EDIT;
 }
 
-/*
- * For a server's reset that lb_forgotten.h doubts. The flow fares as after the client's own reset, so the repeated SYN keeps its
- * port. The refusal counts, for the second one comes too late for that.
- */
-lb_inline int lb_track_withhold(struct lb_env *env, struct lb_directed *d)
+/* For a reply before the server has accepted the SYN. */
+lb_inline int lb_track_first_reply(struct lb_env *env, struct lb_directed *d)
 {
-	lb_outcome_server_withheld(env, d->flow.conn.word, d->now);
-	d->state = LB_CONN_RESET;
-	lb_direct_note(env, d, 0);
-	return LB_DIRECT_DROP;
+	const uint32_t flags = d->segment.tcp[LB_TCP_FLAGS];
+
+	if (flags & (LB_TCP_SYN | LB_TCP_RST))
+		return lb_refusal_reply(env, d);
+	if (d->flow.conn.word & LB_CONN_ANSWERED)
+		return LB_DIRECT_TO_CLIENT;
+	/* The server still has the port's last connection. Its bare ACK makes the client reset that. */
+	return lb_segment_payload(&d->segment) || (flags & LB_TCP_FIN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
 }
 
 /* Judges d->segment. Returns as lb_track, but LB_DIRECT_SKIP for a reply that changes no state. */
@@ -186,21 +190,21 @@ lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 {
 	const uint32_t options =
 	    lb_conn_options(env, d->flow.conn.word) | (lb_conn_is_masqueraded(&d->flow.conn) ? 0 : LB_POOL_RESTS_PORTS);
-	const uint32_t flags = d->segment.tcp[LB_TCP_FLAGS];
 	int action = lb_direct_onward(d);
 
 	d->reason = LB_REASON_DROP_SERVER_STALE;
-	if (!(d->flow.conn.word & LB_CONN_ANSWERED)) {
-		/* The server still has the port's last connection. Its bare ACK makes the client reset that. */
-		if (action == LB_DIRECT_TO_CLIENT && !(flags & (LB_TCP_SYN | LB_TCP_RST)))
-			return lb_segment_payload(&d->segment) || (flags & LB_TCP_FIN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
-		if (action == LB_DIRECT_TO_CLIENT && (flags & LB_TCP_RST) && lb_forgotten_may_refuse(env, d))
-			return lb_track_withhold(env, d);
-		if (action == LB_DIRECT_TO_SERVER && d->opening && !(options & LB_POOL_RESTS_PORTS))
+	if (action == LB_DIRECT_TO_CLIENT && lb_refusal_is_possible(d->flow.conn.word)) {
+		action = lb_track_first_reply(env, d);
+		if (action == LB_DIRECT_DROP || action == LB_DIRECT_SKIP || !(d->flow.conn.word & LB_CONN_REPLY))
+			return action;
+	} else if (!(d->flow.conn.word & LB_CONN_ANSWERED) && d->opening) {
+		if (lb_refusal_stands(env, d))
+			return LB_DIRECT_RESET;
+		if (!(options & LB_POOL_RESTS_PORTS))
 			action = lb_track_syn(env, d);
 	}
 	if ((options & LB_POOL_PROXY) && action != LB_DIRECT_OPEN) {
-		const int proxied = action == LB_DIRECT_TO_CLIENT ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);
+		const int proxied = d->flow.conn.word & LB_CONN_REPLY ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);
 
 		if (proxied != LB_DIRECT_TO_SERVER && proxied != LB_DIRECT_TO_CLIENT)
 			return proxied;

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
-"""A server keeps a forged handshake on each source port, and a real client's SYN lies in their windows."""
+"""A server keeps a forged handshake on each source port, and a real client's SYN lies in their windows. Real refusals remain."""
 import contextlib
 import itertools
 import socket
@@ -9,17 +9,26 @@ import unittest
 from busy_site import narrow_ports
 from dpdk_test import needs_dpdk
 from premises import FAMILIES, WAIT_S, Premises
-from support import any_address, make_socket, reasons, wait_for
+from support import any_address, make_socket, wait_for
 from lab.servers import VIP
 
 TCP_REPAIR, TCP_REPAIR_QUEUE, TCP_QUEUE_SEQ, TCP_SEND_QUEUE = 19, 20, 21, 2  # of linux/tcp.h
 PORTS = itertools.count(7300)
 SOURCE_PORTS = 4
 FORGED_NUMBER = 1000000
+LIMITS = {"flows": 1 << 16}
 DEAF_PORTS = range(20000, 20100)
 DEAF = f"""table inet deaf {{
     chain in {{ type filter hook input priority 0; tcp dport {DEAF_PORTS[0]}-{DEAF_PORTS[-1]} drop; }}
 }}"""
+ONE_SYN_A_PORT = """table inet once {
+    set seen { type inet_service . inet_service; flags dynamic; }
+    chain in {
+        type filter hook input priority 0
+        tcp flags syn tcp sport . tcp dport @seen drop
+        tcp flags syn add @seen { tcp sport . tcp dport }
+    }
+}"""
 
 
 class ForgedHandshakes(Premises):
@@ -51,14 +60,10 @@ class ForgedHandshakes(Premises):
         for number, family in enumerate(self.families):
             front = (family(VIP), next(PORTS))
             server = self.listen(self.one, front[1])
-            self.serve([self.both([self.one], front[1], **keys)[number]], limits={"flows": 1 << 16})
+            self.serve([self.both([self.one], front[1], **keys)[number]], limits=LIMITS)
             narrow_ports(self.node, SOURCE_PORTS)
             self.forge(front)
             yield front, server
-
-    def embryonic_resets(self):
-        names, values = (line.split() for line in self.one.output("grep ^TcpExt: /proc/net/netstat").splitlines())
-        return int(values[names.index("EmbryonicRsts")])
 
     def connect(self, front):
         client = self.enterContext(self.socket(FORGED_NUMBER + 1000, front[0]))
@@ -66,26 +71,39 @@ class ForgedHandshakes(Premises):
         client.connect(front)
         return client
 
-    def assert_served(self, **keys):
-        for front, server in self.flooded(**keys):
-            before = self.embryonic_resets()
-            client = self.connect(front)
-            self.enterContext(server.accept()[0]).send(b"welcome")
-            self.assertEqual(client.recv(100), b"welcome")
-            self.assertEqual(self.embryonic_resets(), before + 1)
+    def assert_served_at(self, front, server):
+        before = self.one.snmp()["TcpExtEmbryonicRsts"]
+        client = self.connect(front)
+        self.enterContext(server.accept()[0]).send(b"welcome")
+        self.assertEqual(client.recv(100), b"welcome")
+        self.assertEqual(self.one.snmp()["TcpExtEmbryonicRsts"], before + 2)  # the forged handshake, and that of the node's second SYN
 
     def test_client_is_served(self):
-        self.assert_served()
+        for front, server in self.flooded():
+            self.assert_served_at(front, server)
 
     def test_client_is_served_with_proxy_header(self):
-        self.assert_served(proxy_protocol=True)
+        for front, server in self.flooded(proxy_protocol=True):
+            self.assert_served_at(front, server)
 
-    def test_closed_server_still_refuses(self):
-        for front, server in self.flooded():
-            before = reasons(self.node).get("drop_server_stale", 0)
-            server.close()
-            self.assertRaises(ConnectionRefusedError, self.connect, front)
-            self.assertEqual(reasons(self.node)["drop_server_stale"], before + 1)
+    def syns_to_refusal(self, **keys):
+        """Yields for each family how many SYNs a client has sent until it was refused."""
+        port = next(PORTS)
+        self.serve(self.both([self.one], port, **keys)[:len(self.families)], limits=LIMITS)
+        for family in self.families:
+            before = self.client.snmp()["TcpExtTCPSynRetrans"]
+            self.assertRaises(ConnectionRefusedError, self.connect, (family(VIP), port))
+            yield 1 + self.client.snmp()["TcpExtTCPSynRetrans"] - before
+
+    def test_closed_port_refuses_the_first_syn(self):
+        for proxy in (False, True):
+            self.assertEqual(set(self.syns_to_refusal(proxy_protocol=proxy)), {1})
+
+    def test_refusal_stands_if_a_firewall_drops_the_second_syn(self):
+        self.one.run(["nft", "-f", "-"], input=ONE_SYN_A_PORT)
+        self.addCleanup(self.one.run, "nft delete table inet once")
+        for keys in ({}, {"proxy_protocol": True}, {"port_reuse": False}):
+            self.assertEqual(set(self.syns_to_refusal(**keys)), {2})
 
 
 class ForgedHandshakesTest(ForgedHandshakes, unittest.TestCase):

@@ -38,7 +38,7 @@ static void each_outcome_counts_once(void **state)
 		count_on(1);
 		for (int i = 0; i < 2; i++) {
 			bed_reply(bed, &good, TCP_SYN | TCP_ACK);
-			bed_reply(bed, &bad, TCP_RST | TCP_ACK);
+			bed_refuse(bed, &bad);
 			bed_request(bed, client(0), TCP_ACK);
 		}
 		assert_outcomes(epoch() + 1, .attempts = 3, .answered = 1, .refused = 1, .completed = 1);
@@ -83,24 +83,6 @@ static void without_replies_only_the_ack_is_known(void **state)
 	}
 }
 
-static void withheld_refusal_counts_once(void **state)
-{
-	struct outcome syn;
-
-	(void)state;
-	serve_and_count(LB_FORWARD_FULLNAT);
-	bed->tables.director.director->shared_count = 1;
-	syn = bed_request(bed, client(0), TCP_SYN);
-	bed_reply(bed, &syn, TCP_SYN | TCP_ACK);
-	pass(6);
-	syn = bed_request(bed, client(1), TCP_SYN);
-	assert_int_equal(bed_reply(bed, &syn, TCP_RST | TCP_ACK).action, LB_DIRECT_DROP);
-	pass(1);
-	bed_request(bed, client(1), TCP_SYN);
-	assert_int_equal(bed_reply(bed, &syn, TCP_RST | TCP_ACK).action, LB_DIRECT_TO_CLIENT);
-	assert_outcomes(epoch() + 3, .attempts = 2, .answered = 1, .refused = 1);
-}
-
 static void forged_syns_and_datagrams_are_not_awaited(void **state)
 {
 	struct tuple martian = client(0);
@@ -124,6 +106,8 @@ static struct ends forward_ends(struct ends e, uint8_t flags)
 
 	families_build(&p, e, flags, 0);
 	o = families_send(bed, &p, false);
+	if ((flags & TCP_RST) && bed_refuse_second_syn(&p))
+		o = families_send(bed, &p, false);
 	assert_true(bed_is_forwarded(&o));
 	return families_ends(packet_at(&p, LB_ETH_LEN));
 }
@@ -157,7 +141,6 @@ int main(void)
 	    CASE(each_outcome_counts_once),
 	    CASE(an_answer_in_the_next_tick_is_in_time),
 	    CASE(without_replies_only_the_ack_is_known),
-	    CASE(withheld_refusal_counts_once),
 	    CASE(forged_syns_and_datagrams_are_not_awaited),
 	    cmocka_unit_test(in_and_across_both_families),
 	};

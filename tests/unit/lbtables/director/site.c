@@ -303,9 +303,10 @@ static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 		transmit(s, k, k->first);
 		return;
 	}
-	if (k->state == SYN_RECEIVED && in->seq - k->expected < s->options.window) { /* tcp_check_req of Linux */
+	/* The latter is tcp_check_req of Linux. */
+	if (s->options.is_closed || (k->state == SYN_RECEIVED && in->seq - k->expected < s->options.window)) {
 		s->figures.collided += in->connection != FORGED;
-		*k = (struct socket){k->tuple, CLOSED, in->connection, .expected = in->seq + 1, .is_server = true};
+		*k = (struct socket){tuple_reverse(in->tuple), CLOSED, in->connection, .expected = in->seq + 1, .is_server = true};
 		send_segment(s, k, 0, TCP_RST | TCP_ACK, 0);
 		return;
 	}

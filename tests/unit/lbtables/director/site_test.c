@@ -140,7 +140,24 @@ static void forged_handshakes_refuse_no_client(void **state)
 
 		assert_true(f.collided > 30);
 		assert_int_equal(f.turned_away, 0);
-		assert_in_range(f.failed, 0, f.completed / 100);
+		assert_in_range(f.failed + f.late, 0, f.completed / 100);
+	}
+}
+
+static void closed_port_refuses_at_once_in_a_flood(void **state)
+{
+	(void)state;
+	for (uint32_t proxy = 0; proxy < 2; proxy++) {
+		const struct site_options o = {.rate = 500,
+					       .clients = 50,
+					       .delay_ms = 30,
+					       .flood_rate = 20000,
+					       .is_closed = true,
+					       .service.flags = proxy ? LB_POOL_PROXY : 0};
+		const struct site_figures f = run(o, GROUPS, seconds + 2);
+
+		assert_int_equal(f.turned_away, f.failed);
+		assert_int_equal(f.completed + f.late, 0);
 	}
 }
 
@@ -245,6 +262,7 @@ int main(void)
 	    cmocka_unit_test(flood_leaves_real_clients_their_ports),
 	    cmocka_unit_test(flood_that_fits_the_servers_backlog),
 	    cmocka_unit_test(forged_handshakes_refuse_no_client),
+	    cmocka_unit_test(closed_port_refuses_at_once_in_a_flood),
 	    CASE(udp_replies_reach_their_own_client),
 	    CASE(dns_frees_a_port_with_its_last_reply),
 	};

@@ -104,47 +104,6 @@ static void repeated_syn_leaves_a_reused_port(void **state)
 		       LB_REASON_DROP_SERVER_STALE);
 }
 
-/* Returns the server's tuple of a real SYN, on the only port, for which a forged handshake has given way. */
-static struct tuple follow_forged_handshake(void)
-{
-	struct tuple back;
-
-	serve_ports("1", 1);
-	back = tuple_reverse(send_tcp(client(1), TCP_SYN, FIRST, 0, 0).outcome.tuple);
-	send_tcp(back, TCP_SYN | TCP_ACK, SERVER_FIRST, FIRST + 1, 0);
-	pass(6);
-	assert_true(tuple_equals(send_tcp(client(2), TCP_SYN, FIRST + 9, 0, 0).outcome.tuple, tuple_reverse(back)));
-	return back;
-}
-
-static void only_the_first_refusal_is_withheld(void **state)
-{
-	(void)state;
-	for (uint32_t seconds = 0; seconds < 3; seconds++) {
-		const struct tuple back = follow_forged_handshake();
-
-		assert_dropped(send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 10, 0), LB_REASON_DROP_SERVER_STALE);
-		pass(seconds);
-		assert_true(tuple_equals(send_tcp(client(2), TCP_SYN, FIRST + 9, 0, 0).outcome.tuple, tuple_reverse(back)));
-		assert_int_equal(send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 10, 0).outcome.action, LB_DIRECT_TO_CLIENT);
-	}
-}
-
-/* The server gives a handshake up after 63 s. Refused ones that give way do not prolong the doubt. */
-static void refusals_are_prompt_a_minute_after_a_flood(void **state)
-{
-	const struct tuple back = follow_forged_handshake();
-
-	(void)state;
-	send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 10, 0);
-	for (uint32_t seconds = 9; seconds < 90; seconds += 9) {
-		pass(9);
-		assert_int_equal(send_tcp(client(seconds), TCP_SYN, FIRST, 0, 0).outcome.action, LB_DIRECT_TO_SERVER);
-		assert_int_equal(send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1, 0).outcome.action,
-				 seconds <= 63 ? LB_DIRECT_DROP : LB_DIRECT_TO_CLIENT);
-	}
-}
-
 static void server_without_a_port_passes_the_syn_on(void **state)
 {
 	(void)state;
@@ -280,8 +239,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(port_is_free_when_both_fins_are_acknowledged),
 	    CASE(repeated_syn_leaves_a_reused_port),
-	    CASE(only_the_first_refusal_is_withheld),
-	    CASE(refusals_are_prompt_a_minute_after_a_flood),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
 	    CASE(clients_get_different_ip_ids),
