@@ -19,7 +19,7 @@ enum {
 	LB_RECORD_HANDSHAKE = LB_CONN_LIVE | LB_CONN_RECORD | LB_CONN_UDP,
 	LB_RECORD_TURN = 1 << 16,
 	LB_RECORD_TURNS = 7 << 16,
-	LB_RECORD_ASKED = 1 << 19, /* the second SYN of lb_refusal.h has no answer yet */
+	LB_RECORD_ASKED = 1 << 19, /* since the second SYN of lb_refusal.h, the server has not shown that it listens */
 	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ASKED,
 };
 

@@ -14,7 +14,9 @@
  *
  *   closed:      <--  RST, acknowledges n + 1   <--  RST, acknowledges n + D + 1
  *   listening:   <--  unchanged                 <--  SYN-ACK, acknowledges n + D + 1. The client resets that, and repeats its SYN
- *   silent:      <--  RST, for the repeated SYN      a firewall may close the port after the first reset
+ *
+ * If the second SYN gets no answer, the client's repeated SYN takes its place. If the server stays silent for LB_TICKS_REPEATED,
+ * its reset stands, for a firewall may have closed the port after it.
  *
  * The port's record has n + 1. Only numbers tell the two resets apart, so tc arrives at the same edit as XDP.
  */
@@ -26,18 +28,22 @@ enum {
 	LB_REFUSAL_MSS = 536,         /* firewalls drop a SYN without one */
 };
 
-/* Of a reply's entry: has the server sent nothing, or only a reset? That reset comes again if XDP leaves it to tc. */
-lb_inline bool lb_refusal_is_possible(uint64_t word)
-{
-	return !(word & LB_CONN_ANSWERED) || (word & (LB_CONN_ABORTED | LB_CONN_ESTABLISHED)) == LB_CONN_ABORTED;
-}
-
 /* A server on the node answers by the node's own stack, where no packet can be turned. */
 lb_inline bool lb_refusal_may_confirm(struct lb_env *env, const struct lb_directed *d)
 {
 	const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
 
 	return server && server->forward < LB_FORWARD_LOCAL && lb_conn_is_masqueraded(&d->flow.conn) && !d->segment.fragment;
+}
+
+/* Must this reset be confirmed? An earlier SYN-ACK may have been the forged handshake's, unless lb_proxy.h has judged it. */
+lb_inline bool lb_refusal_is_in_doubt(struct lb_env *env, uint64_t word)
+{
+	const uint32_t options = lb_conn_options(env, word);
+
+	if ((options & LB_POOL_RESTS_PORTS) || (word & LB_CONN_ABORTED))
+		return false;
+	return !(options & LB_POOL_PROXY) || !(word & LB_CONN_ANSWERED);
 }
 
 /* Without LB_CONN_AWAITED in the reply's entry, the next SYN-ACK leaves the fast path (lb_track_judges). */
@@ -66,22 +72,18 @@ lb_inline void lb_refusal_turn(struct lb_directed *d)
 	lb_segment_turn(s, &d->flow.conn);
 }
 
-/*
- * For a server's reset or SYN-ACK, if lb_refusal_is_possible. Returns LB_DIRECT_EDIT for the second SYN, with d->flow turned, and
- * for the confirmed refusal. LB_DIRECT_SKIP: the server has accepted the second SYN. Else LB_DIRECT_TO_CLIENT.
- */
-lb_cold int lb_refusal_reply(struct lb_env *env, struct lb_directed *d)
+/* For a reset with an ACK. is_known: the port's record is in d->record. Returns as lb_refusal_reply. */
+lb_inline int lb_refusal_reset(struct lb_env *env, struct lb_directed *d, bool is_known)
 {
-	if (!env || !d || !(d->segment.numbers.flags & LB_TCP_ACK) || !lb_refusal_may_confirm(env, d))
-		return LB_DIRECT_TO_CLIENT;
-	if (lb_record_find(env, d) && d->segment.numbers.ack == d->record.conn.numbers[1] + LB_REFUSAL_DISTANCE) {
-		lb_record_mark(env, d, LB_RECORD_ASKED, 0);
-		if (!(d->segment.numbers.flags & LB_TCP_RST))
-			return LB_DIRECT_SKIP;
-		lb_segment_put(&d->segment, LB_TCP_ACK_SEQ, d->segment.numbers.ack - LB_REFUSAL_DISTANCE);
+	const uint32_t distance = d->segment.numbers.ack - d->record.conn.numbers[1];
+
+	if (is_known && distance == LB_REFUSAL_DISTANCE) {
+		lb_segment_put(&d->segment, LB_TCP_ACK_SEQ, d->record.conn.numbers[1]);
 		return LB_DIRECT_EDIT;
 	}
-	if (!(d->segment.numbers.flags & LB_TCP_RST) || (d->flow.conn.word & LB_CONN_ANSWERED))
+	if (is_known && !distance && lb_conn_idle(d->record.conn.word, d->now) > 0) /* it refuses the repeated SYN */
+		return LB_DIRECT_TO_CLIENT;
+	if (!lb_refusal_is_in_doubt(env, d->flow.conn.word))
 		return LB_DIRECT_TO_CLIENT;
 	if (!lb_record_make(env, d) || !lb_record_mark(env, d, 0, LB_RECORD_ASKED))
 		return LB_DIRECT_TO_CLIENT;
@@ -91,8 +93,28 @@ lb_cold int lb_refusal_reply(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_EDIT;
 }
 
-/* For a repeated SYN without an answer: has the server refused it, and ignored the second SYN? */
-lb_cold int lb_refusal_stands(struct lb_env *env, struct lb_directed *d)
+/*
+ * For a server's segment before the connection is established. Returns LB_DIRECT_EDIT for the second SYN, with d->flow turned, and
+ * for the confirmed refusal. LB_DIRECT_SKIP: the server has accepted the second SYN. Else LB_DIRECT_TO_CLIENT.
+ */
+lb_cold int lb_refusal_reply(struct lb_env *env, struct lb_directed *d)
+{
+	bool is_known;
+
+	if (!env || !d || !(d->segment.numbers.flags & LB_TCP_ACK) || !lb_refusal_may_confirm(env, d))
+		return LB_DIRECT_TO_CLIENT;
+	is_known = lb_record_find(env, d);
+	if (d->segment.numbers.flags & LB_TCP_RST)
+		return lb_refusal_reset(env, d, is_known);
+	if (!is_known)
+		return LB_DIRECT_TO_CLIENT;
+	if (d->record.conn.word & LB_RECORD_ASKED)
+		lb_record_mark(env, d, LB_RECORD_ASKED, 0);
+	return d->segment.numbers.ack == d->record.conn.numbers[1] + LB_REFUSAL_DISTANCE ? LB_DIRECT_SKIP : LB_DIRECT_TO_CLIENT;
+}
+
+/* For a repeated SYN: has the server refused it, and sent nothing since? The record is then in d->record. */
+lb_cold int lb_refusal_is_unconfirmed(struct lb_env *env, struct lb_directed *d)
 {
 	if (!env || !d || !lb_record_find(env, d) || !(d->record.conn.word & LB_RECORD_ASKED))
 		return 0;

@@ -31,12 +31,12 @@ lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, u
 		       ((tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)) || (word & LB_CONN_FINS) == LB_CONN_FINS);
 	}
 	if (word & LB_CONN_ANSWERED)
-		return (tcp_flags & LB_TCP_RST) && (word & LB_CONN_REPLY) && lb_refusal_is_possible(word);
+		return (tcp_flags & LB_TCP_RST) && (word & (LB_CONN_REPLY | LB_CONN_ESTABLISHED)) == LB_CONN_REPLY;
 	if (!lb_conn_is_masqueraded(flow))
 		return false;
 	if (word & LB_CONN_REPLY)
 		return !(tcp_flags & LB_TCP_SYN) || !(word & LB_CONN_AWAITED);
-	return tcp_flags & LB_TCP_SYN;
+	return (tcp_flags & LB_TCP_SYN) && !(options & LB_POOL_RESTS_PORTS);
 }
 
 /* 1: lb_track_datagram goes on with this UDP reply or ICMP error. */
@@ -162,6 +162,8 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 /* A SYN that comes again: from XDP to tc, or from the client. A TIME-WAIT may have refused it in silence, as FreeBSD's does. */
 lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 {
+	if (lb_refusal_is_unconfirmed(env, d))
+		return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_REPEATED ? LB_DIRECT_TO_SERVER : LB_DIRECT_RESET;
 	if (!lb_lease_is_inherited(env, d))
 		return LB_DIRECT_TO_SERVER;
 	if (lb_conn_idle(d->flow.conn.word, d->now) > 0 && !(d->flow.conn.word & LB_CONN_RESET))
@@ -172,15 +174,14 @@ lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_EDIT;
 }
 
-/* For a reply before the server has accepted the SYN. */
-lb_inline int lb_track_first_reply(struct lb_env *env, struct lb_directed *d)
+/* For a reply before the connection is established. */
+lb_inline int lb_track_early_reply(struct lb_env *env, struct lb_directed *d)
 {
 	const uint32_t flags = d->segment.tcp[LB_TCP_FLAGS];
+	const int action = lb_refusal_reply(env, d);
 
-	if (flags & (LB_TCP_SYN | LB_TCP_RST))
-		return lb_refusal_reply(env, d);
-	if (d->flow.conn.word & LB_CONN_ANSWERED)
-		return LB_DIRECT_TO_CLIENT;
+	if ((flags & (LB_TCP_SYN | LB_TCP_RST)) || (d->flow.conn.word & LB_CONN_ANSWERED))
+		return action;
 	/* The server still has the port's last connection. Its bare ACK makes the client reset that. */
 	return lb_segment_payload(&d->segment) || (flags & LB_TCP_FIN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
 }
@@ -193,15 +194,14 @@ lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 	int action = lb_direct_onward(d);
 
 	d->reason = LB_REASON_DROP_SERVER_STALE;
-	if (action == LB_DIRECT_TO_CLIENT && lb_refusal_is_possible(d->flow.conn.word)) {
-		action = lb_track_first_reply(env, d);
+	if (action == LB_DIRECT_TO_CLIENT && !(d->flow.conn.word & LB_CONN_ESTABLISHED)) {
+		action = lb_track_early_reply(env, d);
 		if (action == LB_DIRECT_DROP || action == LB_DIRECT_SKIP || !(d->flow.conn.word & LB_CONN_REPLY))
 			return action;
-	} else if (!(d->flow.conn.word & LB_CONN_ANSWERED) && d->opening) {
-		if (lb_refusal_stands(env, d))
-			return LB_DIRECT_RESET;
-		if (!(options & LB_POOL_RESTS_PORTS))
-			action = lb_track_syn(env, d);
+	} else if (!(d->flow.conn.word & LB_CONN_ANSWERED) && d->opening && !(options & LB_POOL_RESTS_PORTS)) {
+		action = lb_track_syn(env, d);
+		if (action == LB_DIRECT_RESET)
+			return action;
 	}
 	if ((options & LB_POOL_PROXY) && action != LB_DIRECT_OPEN) {
 		const int proxied = d->flow.conn.word & LB_CONN_REPLY ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);

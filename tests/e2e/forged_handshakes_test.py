@@ -99,11 +99,11 @@ class ForgedHandshakes(Premises):
         for proxy in (False, True):
             self.assertEqual(set(self.syns_to_refusal(proxy_protocol=proxy)), {1})
 
-    def test_refusal_stands_if_a_firewall_drops_the_second_syn(self):
+    def test_firewall_that_closes_a_port_after_a_reset(self):
         self.one.run(["nft", "-f", "-"], input=ONE_SYN_A_PORT)
         self.addCleanup(self.one.run, "nft delete table inet once")
-        for keys in ({}, {"proxy_protocol": True}, {"port_reuse": False}):
-            self.assertEqual(set(self.syns_to_refusal(**keys)), {2})
+        self.assertEqual(set(self.syns_to_refusal(port_reuse=False)), {1})
+        self.assertGreater(next(self.syns_to_refusal()), 2)
 
 
 class ForgedHandshakesTest(ForgedHandshakes, unittest.TestCase):

@@ -125,7 +125,8 @@ static void forged_handshakes_refuse_no_client(void **state)
 	static const struct {
 		uint32_t groups;
 		uint16_t flags;
-	} nodes[] = {{GROUPS, 0}, {GROUPS, LB_POOL_PROXY}, {FIRST_GROUPS, 0}};
+		uint32_t loss;
+	} nodes[] = {{GROUPS, 0, 0}, {GROUPS, LB_POOL_PROXY, 0}, {FIRST_GROUPS, 0, 0}, {GROUPS, 0, 10}};
 
 	(void)state;
 	for (size_t i = 0; i < sizeof(nodes) / sizeof(nodes[0]); i++) {
@@ -135,12 +136,14 @@ static void forged_handshakes_refuse_no_client(void **state)
 					       .flood_rate = 20000,
 					       .backlog = true,
 					       .window = 1U << 28,
+					       .loss = nodes[i].loss,
 					       .service.flags = nodes[i].flags};
 		const struct site_figures f = run(o, nodes[i].groups, seconds + 4);
 
 		assert_true(f.collided > 30);
 		assert_int_equal(f.turned_away, 0);
-		assert_in_range(f.failed + f.late, 0, f.completed / 100);
+		if (!o.loss)
+			assert_in_range(f.failed + f.late, 0, f.completed / 100);
 	}
 }
 

@@ -104,6 +104,72 @@ static void repeated_syn_leaves_a_reused_port(void **state)
 		       LB_REASON_DROP_SERVER_STALE);
 }
 
+/* Returns the server's tuple of a SYN that it has reset once. *second: the node's second SYN. */
+static struct tuple begin_refused(struct sent *second)
+{
+	struct tuple back;
+
+	serve_ports("1", 1);
+	back = tuple_reverse(send_tcp(client(1), TCP_SYN, FIRST, 0, 0).outcome.tuple);
+	*second = send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1, 0);
+	assert_int_equal(second->flags, TCP_SYN);
+	assert_true(tuple_equals(second->outcome.tuple, tuple_reverse(back)));
+	return back;
+}
+
+static int repeat_syn_after(uint32_t seconds)
+{
+	pass(seconds);
+	return send_tcp(client(1), TCP_SYN, FIRST, 0, 0).outcome.action;
+}
+
+static void assert_refusal(struct sent s)
+{
+	assert_true(tuple_equals(s.outcome.tuple, tuple_reverse(client(1))));
+	assert_int_equal(s.flags, TCP_RST | TCP_ACK);
+	assert_int_equal(s.ack, FIRST + 1);
+}
+
+static void forged_handshakes_syn_ack_confirms_no_refusal(void **state)
+{
+	struct tuple back;
+	struct sent second;
+
+	(void)state;
+	serve_ports("1", 1);
+	back = tuple_reverse(send_tcp(client(1), TCP_SYN, FIRST, 0, 0).outcome.tuple);
+	send_tcp(back, TCP_SYN | TCP_ACK, SERVER_FIRST, FIRST - 1000, 0);
+	second = send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1, 0);
+	assert_int_equal(second.flags, TCP_SYN);
+	assert_refusal(send_tcp(back, TCP_RST | TCP_ACK, 0, second.seq + 1, 0));
+}
+
+static void repeated_syn_stands_in_for_a_lost_second_one(void **state)
+{
+	struct sent second;
+	const struct tuple back = begin_refused(&second);
+
+	(void)state;
+	assert_int_equal(repeat_syn_after(2), LB_DIRECT_TO_SERVER);
+	assert_refusal(send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1, 0));
+}
+
+static void refusal_stands_after_seconds_of_silence(void **state)
+{
+	struct sent second;
+	struct tuple back;
+
+	(void)state;
+	begin_refused(&second);
+	assert_int_equal(repeat_syn_after(3), LB_DIRECT_TO_SERVER);
+	assert_int_equal(repeat_syn_after(2), LB_DIRECT_RESET);
+
+	back = begin_refused(&second);
+	assert_int_equal(repeat_syn_after(1), LB_DIRECT_TO_SERVER);
+	send_tcp(back, TCP_ACK, SERVER_FIRST + 1, second.seq + 1, 0); /* its SYN-ACK was lost */
+	assert_int_equal(repeat_syn_after(6), LB_DIRECT_TO_SERVER);
+}
+
 static void server_without_a_port_passes_the_syn_on(void **state)
 {
 	(void)state;
@@ -239,6 +305,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(port_is_free_when_both_fins_are_acknowledged),
 	    CASE(repeated_syn_leaves_a_reused_port),
+	    CASE(forged_handshakes_syn_ack_confirms_no_refusal),
+	    CASE(repeated_syn_stands_in_for_a_lost_second_one),
+	    CASE(refusal_stands_after_seconds_of_silence),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
 	    CASE(clients_get_different_ip_ids),
