@@ -198,6 +198,8 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	}
 	if (!range.count)
 		return 0;
+	if (d->window >= range.count)
+		d->window = 0;
 	port = lb_probe_draw(director, d, probe, range);
 	d->flow.conn.to_ports = (d->flow.conn.to_ports & 0xffff0000) | lb_swap16((uint16_t)port);
 	if (!lb_probe_uses_leases(d))

@@ -170,6 +170,27 @@ static void refusal_stands_after_seconds_of_silence(void **state)
 	assert_int_equal(repeat_syn_after(6), LB_DIRECT_TO_SERVER);
 }
 
+/* Crowded leases narrow the choice to a window. Most ports are still free then. */
+static void full_window_ends_no_connection_in_an_outage(void **state)
+{
+	struct tuple back;
+
+	(void)state;
+	serve(BALANCING_FO, LB_FORWARD_FULLNAT, "1");
+	bed->tables.director.state->port_window = 4;
+	back = tuple_reverse(establish(client(0)).tuple);
+	for (uint32_t i = 0; i < 3; i++) {
+		pass(70);
+		send_tcp(back, TCP_ACK, SERVER_FIRST, FIRST, 10);
+	}
+	bed->tables.director.state->port_window = 4;
+	for (uint32_t n = 1; n < 20; n++) {
+		assert_false(tuple_equals(bed_request(bed, client(n), TCP_SYN).tuple, tuple_reverse(back)));
+		bed_request(bed, client(n), TCP_RST); /* an open connection would widen the window */
+	}
+	assert_true(tuple_equals(bed_request(bed, client(0), TCP_ACK).tuple, tuple_reverse(back)));
+}
+
 static void server_without_a_port_passes_the_syn_on(void **state)
 {
 	(void)state;
@@ -308,6 +329,7 @@ int main(void)
 	    CASE(forged_handshakes_syn_ack_confirms_no_refusal),
 	    CASE(repeated_syn_stands_in_for_a_lost_second_one),
 	    CASE(refusal_stands_after_seconds_of_silence),
+	    CASE(full_window_ends_no_connection_in_an_outage),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
 	    CASE(clients_get_different_ip_ids),
