@@ -9,6 +9,7 @@ addresses than fit into the config.
          |                              | 10.99.0.1      | 10.99.0.2
     -----+------------------------------+----------------+-----  switch
 """
+import re
 import sys
 import unittest
 
@@ -104,12 +105,18 @@ class Cases:
                  f"ip address flush dev eth0; ip link set eth0 master br0; ip link set br0 up; ip address add {host.ip}/24 dev br0")
         try:
             self.assert_answers(host.ip, self.client.ip)
-            self.assertRegex(host.fairlead("dataplane", "show"), r"uplink +br0, tc")
+            self.wait_for_uplink("br0", "tc")
             self.assertEqual(self.programs("eth0"), [])
+            self.assert_answers(host.ip, self.client.ip)
         finally:
             host.run(f"ip link delete br0; ip address add {host.ip}/24 dev eth0")
         self.assert_answers(host.ip, self.client.ip)
-        self.assertRegex(host.fairlead("dataplane", "show"), rf"uplink +eth0, {self.mode}")
+        self.wait_for_uplink("eth0", self.mode)
+
+    def wait_for_uplink(self, interface, mode):
+        """Answers do not show it: the programs on the former uplink forward until the daemon has moved them."""
+        wait_for(lambda: re.search(rf"uplink +{interface}, {mode}", self.host.fairlead("dataplane", "show")), 20,
+                 f"the uplink is {interface}, in {mode}")
 
     def programs(self, interface):
         """Our programs on an interface of the host."""
