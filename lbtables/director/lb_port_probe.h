@@ -154,10 +154,10 @@ lb_inline uint32_t lb_scaled(uint32_t random, uint32_t count)
 }
 
 /*
- * Draws a port. A window narrows the choice to so many, from a secret place on. While the leases are crowded, that makes each
- * server use its own again, where it would otherwise seldom meet one.
+ * Draws a port, and sets d->is_narrowed. A window narrows the choice to so many, from a secret place on. While the leases are
+ * crowded, that makes each server use its own again, where it would otherwise seldom meet one.
  */
-lb_inline uint32_t lb_probe_draw(const struct lb_director *director, const struct lb_directed *d, uint32_t probe,
+lb_inline uint32_t lb_probe_draw(const struct lb_director *director, struct lb_directed *d, uint32_t probe,
 				 struct lb_port_range range)
 {
 	/* A SYN that comes again has another timestamp, and tries other ports. A datagram must find those that it shares. */
@@ -169,7 +169,8 @@ lb_inline uint32_t lb_probe_draw(const struct lb_director *director, const struc
 
 	if (probe >= LB_PROBE_UNFINISHED)
 		window <<= (probe - LB_PROBE_UNFINISHED) / LB_PROBES_A_DOUBLING + 1;
-	if (!window || window >= range.count)
+	d->is_narrowed = window && window < range.count;
+	if (!d->is_narrowed)
 		return range.first + lb_scaled(random, range.count);
 	place = lb_scaled(lb_table_hash(director->secret[0] | 1, d->flow.conn.to_addrs), range.count);
 	place += lb_scaled(random, (uint32_t)window);
@@ -198,8 +199,6 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	}
 	if (!range.count)
 		return 0;
-	if (d->window >= range.count)
-		d->window = 0;
 	port = lb_probe_draw(director, d, probe, range);
 	d->flow.conn.to_ports = (d->flow.conn.to_ports & 0xffff0000) | lb_swap16((uint16_t)port);
 	if (!lb_probe_uses_leases(d))

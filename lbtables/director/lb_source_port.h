@@ -58,13 +58,13 @@ lb_inline bool lb_port_is_abandoned(struct lb_env *env, struct lb_directed *d)
 
 	if (d->tried < LB_PORT_TRIED_SOME)
 		return false;
+	if (d->is_narrowed) /* later probes may find a free port, and the client may only be in an outage */
+		return false;
 	if ((d->other.conn.word & LB_CONN_FIN_SERVER) && lb_conn_idle(d->other.conn.word, d->now) >= patience)
 		return true;
 	lb_conn_key_opposite(&d->other.conn, &d->record.conn);
 	if (!lb_port_find_client(env, d))
 		return lb_conn_idle(d->other.conn.word, d->now) >= LB_TICKS_REST;
-	if (d->window) /* ports are free beyond it, and the client may only be in an outage */
-		return false;
 	return lb_conn_ignored_for(d->record.conn.word, d->other.conn.word, d->now) >= LB_TICKS_ABANDONED;
 }
 

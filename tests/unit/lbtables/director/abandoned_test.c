@@ -249,6 +249,90 @@ static void connection_outlasts_an_outage_as_its_server_does(void **state)
 	}
 }
 
+enum { FEW_PORTS = 2048, NEWCOMERS = 100 };
+
+/* Opens a connection while the leases are as crowded as the window says. A client repeats its SYN with another timestamp. */
+static bool open_in_window(struct dialogue *c, uint32_t window, uint32_t syns)
+{
+	bed->tables.director.state->port_window = window;
+	while (!dialogue_try(c, CLIENT, TCP_SYN, 0)) {
+		if (!--syns)
+			return false;
+		c->stamp++;
+	}
+	c->next[CLIENT]++;
+	dialogue_send(c, SERVER, TCP_SYN | TCP_ACK, 0);
+	dialogue_send(c, CLIENT, TCP_ACK, 0);
+	return true;
+}
+
+/*
+ * Opens so many connections, whose clients then stay silent for 130 s. They are half-closed or the other service's, so none
+ * counts in the active load that widens the first service's window.
+ */
+static void fall_silent(struct abandoned *all, uint32_t count, uint32_t window)
+{
+	const enum leaving leaving = (enum leaving)bed_below(&seed, LEAVINGS);
+	const bool is_of_other = bed_below(&seed, 2);
+
+	for (uint32_t i = 0; i < count; i++) {
+		struct dialogue *c = &all[i].dialogue;
+
+		*c = dialogue_new(i, &seed);
+		c->tuple.dport += is_of_other;
+		all[i].leaving = leaving;
+		assert_true(open_in_window(c, window, 1000));
+		if (leaving == BEFORE_DATA && !is_of_other)
+			dialogue_send(c, CLIENT, TCP_FIN | TCP_ACK, 0);
+		if (leaving == AFTER_FIN) {
+			dialogue_send(c, SERVER, TCP_FIN | TCP_ACK, 0);
+			dialogue_send(c, CLIENT, TCP_ACK, 0);
+		}
+		if (leaving == BEFORE_FIN)
+			send_unanswered(&all[i]);
+	}
+	for (uint32_t retransmission = 0; retransmission < 5; retransmission++) {
+		pass(retransmission ? 32 : 3);
+		for (uint32_t i = 0; leaving != AFTER_FIN && i < count; i++)
+			send_unanswered(&all[i]);
+	}
+}
+
+/*
+ * The model: silent clients keep their connections while most ports are free, and give way when none is. Neither depends on the
+ * window to which crowded leases narrow a server's ports.
+ */
+static void only_a_want_of_ports_ends_silent_connections(void **state)
+{
+	static struct abandoned all[FEW_PORTS];
+
+	(void)state;
+	for (uint32_t round = 0; round < 40; round++) {
+		const bool is_short = round % 2;
+		const uint32_t window = bed_below(&seed, 4) ? 16U << bed_below(&seed, 8) : 0;
+		const uint32_t count = is_short ? FEW_PORTS : FEW_PORTS / 32;
+		struct director_service other;
+
+		bed_close(bed);
+		bed = bed_open(4096, seed);
+		serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+		other = service;
+		other.name = BED_PORT + 1;
+		assert_true(bed_set(bed, &other) > 0);
+		bed->tables.director.director->shared_count = FEW_PORTS;
+		fall_silent(all, count, window);
+		for (uint32_t i = 0; i < NEWCOMERS; i++) {
+			struct dialogue c = dialogue_new(FEW_PORTS + i, &seed);
+
+			assert_true(open_in_window(&c, window, 1));
+			if (!is_short) /* else the next one would find this port */
+				dialogue_close(&c, SERVER);
+		}
+		for (uint32_t i = 0; !is_short && i < count; i++)
+			dialogue_send(&all[i].dialogue, CLIENT, TCP_ACK, 0);
+	}
+}
+
 /* Another service has the same server and source, and its clients want their replies. */
 static void datagrams_without_replies_hold_no_port(void **state)
 {
@@ -304,6 +388,7 @@ int main(void)
 	    CASE(no_new_connection_fails),
 	    CASE(connection_ends_when_its_server_has_given_up),
 	    CASE(connection_outlasts_an_outage_as_its_server_does),
+	    CASE(only_a_want_of_ports_ends_silent_connections),
 	    CASE(datagrams_without_replies_hold_no_port),
 	    CASE(datagrams_without_replies_need_no_room),
 	};
