@@ -480,7 +480,6 @@ struct lb_directed {
 	uint32_t window;  /* of a new flow: for lb_probe_draw */
 	uint16_t options; /* those of its pool */
 	bool masquerades; /* it gets a source of the node */
-	bool is_narrowed; /* the window has kept the last probe from some of the ports */
 	uint16_t target_port_be;
 	bool opening;
 	uint8_t reason; /* enum lb_reason */

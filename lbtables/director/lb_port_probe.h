@@ -13,6 +13,9 @@
  *   24           the same at once
  *   28           whose connection has not finished, if lb_source_port.h finds that it has ended
  *   32           that costs the SYN its timestamp, or that can have no lease
+ *
+ * While the leases are crowded, a SYN first makes LB_PROBES_IN_WINDOW probes in a window of the ports, where no open connection
+ * gives way. If they fail, it begins again without a window.
  */
 #include "lbtables/director/lb_lease.h"
 #include "lbtables/director/lb_port_share.h"
@@ -25,6 +28,7 @@ enum {
 	LB_LEVELS_A_STEP = 4,
 	LB_PROBE_UNFINISHED = 28,
 	LB_PROBE_ANY = 32,
+	LB_PROBES_IN_WINDOW = 48,
 	LB_PROBES_A_DOUBLING = 4,  /* of a window, from LB_PROBE_UNFINISHED on */
 	LB_PORTS_A_CONNECTION = 4, /* in a window, for each open one */
 	LB_NO_REPLY_PORTS = 256,   /* enough for a server's NIC and sockets to spread them */
@@ -154,10 +158,10 @@ lb_inline uint32_t lb_scaled(uint32_t random, uint32_t count)
 }
 
 /*
- * Draws a port, and sets d->is_narrowed. A window narrows the choice to so many, from a secret place on. While the leases are
- * crowded, that makes each server use its own again, where it would otherwise seldom meet one.
+ * Draws a port. A window narrows the choice to so many, from a secret place on. While the leases are crowded, that makes each
+ * server use its own again, where it would otherwise seldom meet one.
  */
-lb_inline uint32_t lb_probe_draw(const struct lb_director *director, struct lb_directed *d, uint32_t probe,
+lb_inline uint32_t lb_probe_draw(const struct lb_director *director, const struct lb_directed *d, uint32_t probe,
 				 struct lb_port_range range)
 {
 	/* A SYN that comes again has another timestamp, and tries other ports. A datagram must find those that it shares. */
@@ -169,8 +173,7 @@ lb_inline uint32_t lb_probe_draw(const struct lb_director *director, struct lb_d
 
 	if (probe >= LB_PROBE_UNFINISHED)
 		window <<= (probe - LB_PROBE_UNFINISHED) / LB_PROBES_A_DOUBLING + 1;
-	d->is_narrowed = window && window < range.count;
-	if (!d->is_narrowed)
+	if (!window || window >= range.count)
 		return range.first + lb_scaled(random, range.count);
 	place = lb_scaled(lb_table_hash(director->secret[0] | 1, d->flow.conn.to_addrs), range.count);
 	place += lb_scaled(random, (uint32_t)window);
@@ -199,6 +202,8 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	}
 	if (!range.count)
 		return 0;
+	if (d->window >= range.count)
+		d->window = 0;
 	port = lb_probe_draw(director, d, probe, range);
 	d->flow.conn.to_ports = (d->flow.conn.to_ports & 0xffff0000) | lb_swap16((uint16_t)port);
 	if (!lb_probe_uses_leases(d))

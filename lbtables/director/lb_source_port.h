@@ -58,7 +58,7 @@ lb_inline bool lb_port_is_abandoned(struct lb_env *env, struct lb_directed *d)
 
 	if (d->tried < LB_PORT_TRIED_SOME)
 		return false;
-	if (d->is_narrowed) /* later probes may find a free port, and the client may only be in an outage */
+	if (d->window) /* ports may be free beyond it, and the client may only be in an outage */
 		return false;
 	if ((d->other.conn.word & LB_CONN_FIN_SERVER) && lb_conn_idle(d->other.conn.word, d->now) >= patience)
 		return true;
@@ -226,6 +226,13 @@ lb_cold int lb_open_repeats(struct lb_env *env, struct lb_directed *d)
 	return d->repeat;
 }
 
+lb_inline void lb_port_next_probe(struct lb_directed *d)
+{
+	d->probe++;
+	if (d->probe == LB_PROBES_IN_WINDOW && d->window && lb_probe_uses_leases(d))
+		d->window = d->tried = d->probe = 0;
+}
+
 /* enum lb_probe. An open connection must keep its client's port. */
 lb_cold int lb_open_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d, uint32_t adopts)
 {
@@ -241,7 +248,7 @@ lb_cold int lb_open_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_direct
 		d->window = lb_probe_window(env, state, d->pick.server);
 	}
 	LB_NO_UNROLL
-	for (uint64_t i = 0; i < LB_PORT_PROBES && d->probe < LB_PORT_PROBES; i++) {
+	for (uint64_t i = 0; i < LB_PROBES_IN_WINDOW + LB_PORT_PROBES && d->probe < LB_PORT_PROBES; i++) {
 		const bool has_port = lb_port_propose(env, d, d->probe) && !lb_node_port_is_avoided(state, d);
 
 		if (d->repeat && lb_open_repeats(env, d))
@@ -251,7 +258,7 @@ lb_cold int lb_open_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_direct
 			result = LB_PROBE_BUSY;
 		if (result < LB_PROBE_BUSY || adopts)
 			break;
-		d->probe++;
+		lb_port_next_probe(d);
 	}
 	if (lb_probe_uses_leases(d))
 		lb_probe_note_last(state, d, d->probe);

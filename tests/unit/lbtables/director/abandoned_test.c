@@ -249,7 +249,17 @@ static void connection_outlasts_an_outage_as_its_server_does(void **state)
 	}
 }
 
-enum { FEW_PORTS = 2048, NEWCOMERS = 100 };
+enum { SHARE = 800, FEW_PORTS = 3 * SHARE, NEWCOMERS = 100 };
+
+/* Adds a service on the next port, with the same server and source. Both then have only FEW_PORTS. */
+static void share_few_ports(void)
+{
+	struct director_service other = service;
+
+	other.name = BED_PORT + 1;
+	assert_true(bed_set(bed, &other) > 0);
+	bed->tables.director.director->shared_count = FEW_PORTS;
+}
 
 /* Opens a connection while the leases are as crowded as the window says. A client repeats its SYN with another timestamp. */
 static bool open_in_window(struct dialogue *c, uint32_t window, uint32_t syns)
@@ -264,6 +274,15 @@ static bool open_in_window(struct dialogue *c, uint32_t window, uint32_t syns)
 	dialogue_send(c, SERVER, TCP_SYN | TCP_ACK, 0);
 	dialogue_send(c, CLIENT, TCP_ACK, 0);
 	return true;
+}
+
+static void retransmit_for_130_s(struct abandoned *all, uint32_t count)
+{
+	for (uint32_t retransmission = 0; retransmission < 5; retransmission++) {
+		pass(retransmission ? 32 : 3);
+		for (uint32_t i = 0; i < count; i++)
+			send_unanswered(&all[i]);
+	}
 }
 
 /*
@@ -291,11 +310,7 @@ static void fall_silent(struct abandoned *all, uint32_t count, uint32_t window)
 		if (leaving == BEFORE_FIN)
 			send_unanswered(&all[i]);
 	}
-	for (uint32_t retransmission = 0; retransmission < 5; retransmission++) {
-		pass(retransmission ? 32 : 3);
-		for (uint32_t i = 0; leaving != AFTER_FIN && i < count; i++)
-			send_unanswered(&all[i]);
-	}
+	retransmit_for_130_s(all, leaving == AFTER_FIN ? 0 : count);
 }
 
 /*
@@ -311,15 +326,11 @@ static void only_a_want_of_ports_ends_silent_connections(void **state)
 		const bool is_short = round % 2;
 		const uint32_t window = bed_below(&seed, 4) ? 16U << bed_below(&seed, 8) : 0;
 		const uint32_t count = is_short ? FEW_PORTS : FEW_PORTS / 32;
-		struct director_service other;
 
 		bed_close(bed);
 		bed = bed_open(4096, seed);
 		serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
-		other = service;
-		other.name = BED_PORT + 1;
-		assert_true(bed_set(bed, &other) > 0);
-		bed->tables.director.director->shared_count = FEW_PORTS;
+		share_few_ports();
 		fall_silent(all, count, window);
 		for (uint32_t i = 0; i < NEWCOMERS; i++) {
 			struct dialogue c = dialogue_new(FEW_PORTS + i, &seed);
@@ -331,6 +342,34 @@ static void only_a_want_of_ports_ends_silent_connections(void **state)
 		for (uint32_t i = 0; !is_short && i < count; i++)
 			dialogue_send(&all[i].dialogue, CLIENT, TCP_ACK, 0);
 	}
+}
+
+/* The holder fills its own share first, so its oldest connections are there. Most of a SYN's probes go to the other shares. */
+static void narrow_window_hides_no_abandoned_port_of_the_own_share(void **state)
+{
+	static struct abandoned all[FEW_PORTS];
+	const uint32_t vanished = SHARE / 2;
+	struct dialogue early = dialogue_new(FEW_PORTS + NEWCOMERS, &seed);
+
+	(void)state;
+	service.options.flags = 2 << LB_POOL_LAST_SHARE_SHIFT;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+	share_few_ports();
+	for (uint32_t i = 0; i < FEW_PORTS; i++) {
+		all[i] = (struct abandoned){.dialogue = dialogue_new(i, &seed), .leaving = BEFORE_DATA};
+		all[i].dialogue.tuple.dport++;
+		assert_true(open_in_window(&all[i].dialogue, 0, 1000));
+	}
+	assert_false(open_in_window(&early, 0, 1));
+	retransmit_for_130_s(all, vanished);
+	for (uint32_t i = 0; i < NEWCOMERS; i++) {
+		struct dialogue c = dialogue_new(FEW_PORTS + i, &seed);
+
+		assert_true(open_in_window(&c, 16, 1));
+		dialogue_send(&c, CLIENT, TCP_FIN | TCP_ACK, 0); /* an active one would widen the window */
+	}
+	for (uint32_t i = vanished; i < FEW_PORTS; i++)
+		dialogue_send(&all[i].dialogue, CLIENT, TCP_ACK, 0);
 }
 
 /* Another service has the same server and source, and its clients want their replies. */
@@ -389,6 +428,7 @@ int main(void)
 	    CASE(connection_ends_when_its_server_has_given_up),
 	    CASE(connection_outlasts_an_outage_as_its_server_does),
 	    CASE(only_a_want_of_ports_ends_silent_connections),
+	    CASE(narrow_window_hides_no_abandoned_port_of_the_own_share),
 	    CASE(datagrams_without_replies_hold_no_port),
 	    CASE(datagrams_without_replies_need_no_room),
 	};
