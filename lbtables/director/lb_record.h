@@ -7,7 +7,7 @@
  *
  *   numbers[]   the client's and the server's first numbers after the SYN. Instead of the latter, what a reset acknowledged
  *   to_ports    the client's window
- *   word        whether the server has answered, the turns, and LB_RECORD_ASKED
+ *   word        whether the server has answered, the turns, LB_RECORD_ASKED and LB_RECORD_REPEATS
  *
  * A record stays when the next flow takes the port, and that flow writes into it again. Each direction writes only its own
  * fields, after it has set the record's time: a record is never removed within LB_TICKS_SETTLED of that.
@@ -20,7 +20,10 @@ enum {
 	LB_RECORD_TURN = 1 << 16,
 	LB_RECORD_TURNS = 7 << 16,
 	LB_RECORD_ASKED = 1 << 19, /* since the second SYN of lb_refusal.h, the server has not shown that it listens */
-	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ASKED,
+	LB_RECORD_REPEAT = 1 << 20,
+	LB_RECORD_REPEAT_BITS = 8,
+	LB_RECORD_REPEATS = 0xff << 20, /* a bit for each tick since then in which the client's SYN has gone to the server */
+	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ASKED | LB_RECORD_REPEATS,
 };
 
 /* Looks up the record for d->flow's source port. True: it is in d->record, and has not expired. */

@@ -15,8 +15,8 @@
  *   closed:      <--  RST, acknowledges n + 1   <--  RST, acknowledges n + D + 1
  *   listening:   <--  unchanged                 <--  SYN-ACK, acknowledges n + D + 1. The client resets that, and repeats its SYN
  *
- * If the second SYN gets no answer, the client's repeated SYN takes its place. If the server stays silent for LB_TICKS_REPEATED,
- * its reset stands, for a firewall may have closed the port after it.
+ * If the second SYN gets no answer, the client's repeated SYN takes its place. If the server ignores two of those, and has been
+ * silent for LB_TICKS_REPEATED, its reset stands, for a firewall may have closed the port after it.
  *
  * The port's record has n + 1. Only numbers tell the two resets apart, so tc arrives at the same edit as XDP.
  */
@@ -85,7 +85,7 @@ lb_inline int lb_refusal_reset(struct lb_env *env, struct lb_directed *d, bool i
 		return LB_DIRECT_TO_CLIENT;
 	if (!lb_refusal_is_in_doubt(env, d->flow.conn.word))
 		return LB_DIRECT_TO_CLIENT;
-	if (!lb_record_make(env, d) || !lb_record_mark(env, d, 0, LB_RECORD_ASKED))
+	if (!lb_record_make(env, d) || !lb_record_mark(env, d, LB_RECORD_REPEATS, LB_RECORD_ASKED))
 		return LB_DIRECT_TO_CLIENT;
 	lb_record_put(env, d, LB_RECORD_SERVER, d->segment.numbers.ack);
 	lb_refusal_watch(env, d);
@@ -119,5 +119,22 @@ lb_cold int lb_refusal_is_unconfirmed(struct lb_env *env, struct lb_directed *d)
 	if (!env || !d || !lb_record_find(env, d) || !(d->record.conn.word & LB_RECORD_ASKED))
 		return 0;
 	return d->record.conn.numbers[1] - d->segment.numbers.seq + LB_REFUSAL_SYN_MAX < 2 * LB_REFUSAL_SYN_MAX;
+}
+
+/* For such a SYN. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_RESET. It notes the tick, since a count would rise again at tc. */
+lb_inline int lb_refusal_repeat(struct lb_env *env, const struct lb_directed *d)
+{
+	struct lb_conn *entry = lb_env_conn(env, d->record.index);
+	const uint64_t word = d->record.conn.word;
+	const int32_t idle = lb_conn_idle(word, d->now);
+	const uint32_t this_tick = (uint32_t)LB_RECORD_REPEAT << (uint32_t)idle % LB_RECORD_REPEAT_BITS;
+	const uint32_t earlier = (uint32_t)word & LB_RECORD_REPEATS & ~this_tick;
+	const bool has_ignored_two = earlier & (earlier - 1);
+
+	if (has_ignored_two && idle >= LB_TICKS_REPEATED)
+		return LB_DIRECT_RESET;
+	if (entry)
+		__sync_val_compare_and_swap(&entry->word, word, word | this_tick);
+	return LB_DIRECT_TO_SERVER;
 }
 #endif

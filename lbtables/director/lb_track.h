@@ -163,7 +163,7 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 {
 	if (lb_refusal_is_unconfirmed(env, d))
-		return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_REPEATED ? LB_DIRECT_TO_SERVER : LB_DIRECT_RESET;
+		return lb_refusal_repeat(env, d);
 	if (!lb_lease_is_inherited(env, d))
 		return LB_DIRECT_TO_SERVER;
 	if (lb_conn_idle(d->flow.conn.word, d->now) > 0 && !(d->flow.conn.word & LB_CONN_RESET))

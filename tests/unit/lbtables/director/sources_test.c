@@ -161,13 +161,28 @@ static void refusal_stands_after_seconds_of_silence(void **state)
 
 	(void)state;
 	begin_refused(&second);
-	assert_int_equal(repeat_syn_after(3), LB_DIRECT_TO_SERVER);
+	assert_int_equal(repeat_syn_after(1), LB_DIRECT_TO_SERVER);
+	assert_int_equal(repeat_syn_after(2), LB_DIRECT_TO_SERVER);
 	assert_int_equal(repeat_syn_after(2), LB_DIRECT_RESET);
 
 	back = begin_refused(&second);
 	assert_int_equal(repeat_syn_after(1), LB_DIRECT_TO_SERVER);
 	send_tcp(back, TCP_ACK, SERVER_FIRST + 1, second.seq + 1, 0); /* its SYN-ACK was lost */
 	assert_int_equal(repeat_syn_after(6), LB_DIRECT_TO_SERVER);
+}
+
+/* The client's earlier SYNs may have been lost before the node. Each of these is judged twice, as by XDP and then by tc. */
+static void silence_counts_only_after_two_more_syns(void **state)
+{
+	struct sent second;
+
+	(void)state;
+	begin_refused(&second);
+	for (uint32_t i = 0; i < 2; i++) {
+		assert_int_equal(repeat_syn_after(6), LB_DIRECT_TO_SERVER);
+		assert_int_equal(repeat_syn_after(0), LB_DIRECT_TO_SERVER);
+	}
+	assert_int_equal(repeat_syn_after(6), LB_DIRECT_RESET);
 }
 
 /* Crowded leases narrow the choice to a window. Most ports are still free then. */
@@ -329,6 +344,7 @@ int main(void)
 	    CASE(forged_handshakes_syn_ack_confirms_no_refusal),
 	    CASE(repeated_syn_stands_in_for_a_lost_second_one),
 	    CASE(refusal_stands_after_seconds_of_silence),
+	    CASE(silence_counts_only_after_two_more_syns),
 	    CASE(full_window_ends_no_connection_in_an_outage),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
