@@ -7,7 +7,7 @@
  *
  *   numbers[]   the client's and the server's first numbers after the SYN. Instead of the latter, what a reset acknowledged
  *   to_ports    the client's window
- *   word        whether the server has answered, the turns, LB_RECORD_ASKED and LB_RECORD_REPEATS
+ *   word        whether the server has answered, the turns, and what has followed a refusal
  *
  * A record stays when the next flow takes the port, and that flow writes into it again. Each direction writes only its own
  * fields, after it has set the record's time: a record is never removed within LB_TICKS_SETTLED of that.
@@ -21,9 +21,10 @@ enum {
 	LB_RECORD_TURNS = 7 << 16,
 	LB_RECORD_ASKED = 1 << 19, /* since the second SYN of lb_refusal.h, the server has not shown that it listens */
 	LB_RECORD_REPEAT = 1 << 20,
-	LB_RECORD_REPEAT_BITS = 8,
-	LB_RECORD_REPEATS = 0xff << 20, /* a bit for each tick since then in which the client's SYN has gone to the server */
-	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ASKED | LB_RECORD_REPEATS,
+	LB_RECORD_REPEATS = 3 << 20, /* in how many ticks since then the client's SYN has gone to the server */
+	LB_RECORD_TICK = 1 << 22,
+	LB_RECORD_TICKS = 0xff << 22, /* the last of those */
+	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ASKED | LB_RECORD_REPEATS | LB_RECORD_TICKS,
 };
 
 /* Looks up the record for d->flow's source port. True: it is in d->record, and has not expired. */

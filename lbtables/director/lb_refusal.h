@@ -121,20 +121,21 @@ lb_cold int lb_refusal_is_unconfirmed(struct lb_env *env, struct lb_directed *d)
 	return d->record.conn.numbers[1] - d->segment.numbers.seq + LB_REFUSAL_SYN_MAX < 2 * LB_REFUSAL_SYN_MAX;
 }
 
-/* For such a SYN. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_RESET. It notes the tick, since a count would rise again at tc. */
+/* For such a SYN. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_RESET. Only a tick's first SYN counts, since tc may judge it again. */
 lb_inline int lb_refusal_repeat(struct lb_env *env, const struct lb_directed *d)
 {
 	struct lb_conn *entry = lb_env_conn(env, d->record.index);
 	const uint64_t word = d->record.conn.word;
-	const int32_t idle = lb_conn_idle(word, d->now);
-	const uint32_t this_tick = (uint32_t)LB_RECORD_REPEAT << (uint32_t)idle % LB_RECORD_REPEAT_BITS;
-	const uint32_t earlier = (uint32_t)word & LB_RECORD_REPEATS & ~this_tick;
-	const bool has_ignored_two = earlier & (earlier - 1);
+	const uint32_t repeats = (uint32_t)word & LB_RECORD_REPEATS;
+	const uint32_t tick = d->now * LB_RECORD_TICK & LB_RECORD_TICKS;
+	const uint64_t counted = ((word & ~(uint64_t)LB_RECORD_TICKS) | tick) + LB_RECORD_REPEAT;
 
-	if (has_ignored_two && idle >= LB_TICKS_REPEATED)
-		return LB_DIRECT_RESET;
+	if (repeats && (word & LB_RECORD_TICKS) == tick)
+		return LB_DIRECT_TO_SERVER;
+	if (repeats == 2 * LB_RECORD_REPEAT)
+		return lb_conn_idle(word, d->now) < LB_TICKS_REPEATED ? LB_DIRECT_TO_SERVER : LB_DIRECT_RESET;
 	if (entry)
-		__sync_val_compare_and_swap(&entry->word, word, word | this_tick);
+		__sync_val_compare_and_swap(&entry->word, word, counted);
 	return LB_DIRECT_TO_SERVER;
 }
 #endif

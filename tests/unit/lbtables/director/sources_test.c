@@ -177,12 +177,14 @@ static void silence_counts_only_after_two_more_syns(void **state)
 	struct sent second;
 
 	(void)state;
-	begin_refused(&second);
-	for (uint32_t i = 0; i < 2; i++) {
-		assert_int_equal(repeat_syn_after(6), LB_DIRECT_TO_SERVER);
-		assert_int_equal(repeat_syn_after(0), LB_DIRECT_TO_SERVER);
+	for (uint32_t gap_s = 2; gap_s <= 18; gap_s++) {
+		begin_refused(&second);
+		for (uint32_t i = 0; i < 2; i++) {
+			assert_int_equal(repeat_syn_after(gap_s), LB_DIRECT_TO_SERVER);
+			assert_int_equal(repeat_syn_after(0), LB_DIRECT_TO_SERVER);
+		}
+		assert_int_equal(repeat_syn_after(gap_s), LB_DIRECT_RESET);
 	}
-	assert_int_equal(repeat_syn_after(6), LB_DIRECT_RESET);
 }
 
 /* Crowded leases narrow the choice to a window. Most ports are still free then. */
