@@ -234,9 +234,10 @@ class Connections:
         try:
             next_round = 0
             while not self._closing.is_set():
-                events = self._epoll.poll(PERIOD_S / 4)
+                self._epoll.poll(PERIOD_S / 4)
                 with self._lock:
-                    for fd, _ in events:
+                    # Until the lock was taken, a new socket could get the number of a closed one.
+                    for fd, _ in self._epoll.poll(0):
                         if fd in self._open:
                             self._serve(self._open[fd])
                     if time.monotonic() >= next_round:
