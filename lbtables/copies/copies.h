@@ -28,7 +28,8 @@ struct copy {
 	uint32_t flags;        /* LB_CONN_* */
 	uint32_t handshake[3]; /* of the PROXY protocol (lb_record.h) */
 	uint8_t is_local;      /* the server runs on the sender, and sees the client. `forward` is nat then, or dr if one-way */
-	uint8_t zeros[3];
+	uint8_t is_ignored;    /* the client has ignored its server's retransmissions for idle_ms. Earlier releases send 0 */
+	uint8_t zeros[2];
 };
 _Static_assert(sizeof(struct copy) == 112, "other nodes and the library's callers read it");
 
@@ -37,8 +38,9 @@ struct copy_note {
 	uint32_t check; /* a hash of the flow; 0: no note */
 	uint16_t tick;  /* with state: as last sent or received, else as first seen */
 	uint8_t state : 6, is_shared : 1, is_relayed : 1;
-	uint8_t origin : 7, is_doubted : 1; /* 0: this node */
+	uint8_t origin : 6, is_ignored : 1, is_doubted : 1; /* origin 0: this node */
 };
+_Static_assert(COPIES_ORIGINS == 1 << 6, "");
 
 /* It outlives the daemon. All zeros at first, but for id. */
 struct copy_notes {

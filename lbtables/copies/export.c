@@ -42,6 +42,16 @@ static bool may_have_rival(const struct copies *c, const struct copy_note *note,
 	return (word & LB_CONN_UDP) && c->took_over && (uint16_t)(note->tick - c->took_over) < LB_TICKS_COPY;
 }
 
+/* Has a client begun or ceased to ignore its server? A successor that is short of ports must know which connections give way. */
+static inline bool has_news_of_client(const struct copies *c, const struct copy_note *note, uint32_t index, uint64_t word)
+{
+	struct entry e;
+
+	if (note->is_ignored)
+		return !lb_conn_awaits_ack(word);
+	return lb_conn_awaits_ack(word) && entry_read(&c->tables->director, index, &e) && copy_is_ignored(c, &e);
+}
+
 static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint32_t index, enum copies_occasion occasion)
 {
 	const struct lb_conn *conn = &env->tables->conns[index];
@@ -63,7 +73,7 @@ static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint
 	if (!note->is_shared)
 		return urgency_of_new(conn->word, lb_conn_idle(conn->word, now), was_met || occasion == COPIES_LAST,
 				      note->tick != seen.tick);
-	if (note->state != seen.state)
+	if (note->state != seen.state || has_news_of_client(c, note, index, conn->word))
 		return AT_ONCE;
 	if (note->tick == seen.tick)
 		return NOT_DUE;

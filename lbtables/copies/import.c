@@ -183,6 +183,15 @@ static void relay(const struct copies *c, const struct entry *e)
 		c->send(c->context, &copy);
 }
 
+/* A flow's state, with LB_CONN_AWAITED if its client ignores the server (lb_conn_ignored_for). */
+static uint32_t with_silence(const struct import *i, uint32_t state)
+{
+	const uint64_t word = i->in.conn.word;
+	const bool can_ignore = is_translated(word) && !(word & LB_CONN_UDP) && lb_conn_is_open(state);
+
+	return i->copy->is_ignored && can_ignore ? state | LB_CONN_AWAITED : state;
+}
+
 /* Gives the held flow this state, and the later of the two times. */
 static bool take_state(struct import *i, struct entry *held, uint32_t state, bool stays_own)
 {
@@ -194,7 +203,7 @@ static bool take_state(struct import *i, struct entry *held, uint32_t state, boo
 	/* The sender has the TIME-WAIT of its port. Entries that rested here too would fill a standby's table. */
 	if ((state & LB_CONN_FINS) == LB_CONN_FINS && (is_senders(i, held) || (held->conn.word & LB_CONN_FINISHED)))
 		state |= LB_CONN_FINISHED;
-	if (!set_flow(&i->env, held, later->conn.word >> 32, state))
+	if (!set_flow(&i->env, held, later->conn.word >> 32, stays_own ? state : with_silence(i, state)))
 		return false;
 	i->in.index = held->index;
 	if (has_told && is_closed(held->conn.word))
@@ -276,7 +285,7 @@ static enum copy_result add(struct import *i)
 			lb_conn_remove(&i->env, reply.index, reply.conn.word);
 		return COPY_FULL;
 	}
-	set_flow(&i->env, &e, i->in.conn.word >> 32, state_of(e.conn.word));
+	set_flow(&i->env, &e, i->in.conn.word >> 32, with_silence(i, state_of(e.conn.word)));
 	notes_share(i->copies, &e, i->origin);
 	return COPY_TAKEN;
 }

@@ -67,6 +67,7 @@ struct copy copy_of_key(const struct copies *c, const struct entry *e);
 bool copy_decode_key(const struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e);
 bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role role, struct copy *copy);
 enum copy_result copy_decode(struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e);
+bool copy_is_ignored(const struct copies *c, const struct entry *e);
 void copy_add_handshake(struct lb_env *env, const struct copy *copy, const struct entry *e);
 
 /* notes.c. NULL: the peers do not know the flow. */

@@ -136,6 +136,7 @@ void notes_share(struct copies *c, const struct entry *e, uint32_t origin)
 		save_key(c, e, origin ? KEY_IMPORTED : 0);
 	note.is_shared = true;
 	note.is_relayed = c->notes->at[e->index].is_relayed;
+	note.is_ignored = lb_conn_awaits_ack(e->conn.word);
 	note.origin = origin % COPIES_ORIGINS;
 	c->notes->at[e->index] = note;
 }
@@ -147,6 +148,7 @@ bool notes_send(struct copies *c, const struct entry *e, enum copy_role role)
 	if (!copy_encode(c, e, role, &copy))
 		return false;
 	notes_share(c, e, 0);
+	c->notes->at[e->index].is_ignored = copy.is_ignored != 0; /* the server may not have retransmitted yet */
 	c->send(c->context, &copy);
 	return true;
 }

@@ -80,6 +80,16 @@ static void encode_forward(struct copy *copy, const struct lb_server *server, ui
 		copy->forward = copy->is_local ? LB_FORWARD_NAT : LB_FORWARD_FULLNAT;
 }
 
+bool copy_is_ignored(const struct copies *c, const struct entry *e)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	struct entry reply;
+
+	if (!lb_conn_awaits_ack(e->conn.word) || !entry_find(&env, entry_opposite(e), &reply))
+		return false;
+	return lb_conn_ignored_for(e->conn.word, reply.conn.word, (uint32_t)(c->now_ns >> LB_TICK_SHIFT)) > 0;
+}
+
 bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role role, struct copy *copy)
 {
 	struct lb_env env = {.tables = &c->tables->director};
@@ -93,6 +103,7 @@ bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role r
 	*copy = copy_of_key(c, e);
 	copy->role = (uint8_t)role;
 	encode_forward(copy, server, word);
+	copy->is_ignored = copy_is_ignored(c, e);
 	copy->service = pool->name;
 	copy->server = director_server_address(server);
 	copy->server_port_be = server->port_be;

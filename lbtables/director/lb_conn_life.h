@@ -79,10 +79,15 @@ lb_inline bool lb_conn_awaits_ack(uint64_t word)
 	return (word & (LB_CONN_ESTABLISHED | LB_CONN_AWAITED)) == (LB_CONN_ESTABLISHED | LB_CONN_AWAITED);
 }
 
-/* For how long a client has ignored its server's retransmissions, by the words of the flow's entries. 0: it has not. */
+/*
+ * For how long a client has ignored its server's retransmissions, by the words of the flow's entries. 0: it has not.
+ * If only a peer has seen those, its copy has marked the reply's entry too.
+ */
 lb_inline int32_t lb_conn_ignored_for(uint64_t client, uint64_t reply, uint32_t now)
 {
-	if (!lb_conn_awaits_ack(client) || lb_conn_idle(client, (uint32_t)(reply >> 32)) < LB_TICKS_REPEATED)
+	if (!lb_conn_awaits_ack(client))
+		return 0;
+	if (!lb_conn_awaits_ack(reply) && lb_conn_idle(client, (uint32_t)(reply >> 32)) < LB_TICKS_REPEATED)
 		return 0;
 	return lb_conn_idle(client, now);
 }

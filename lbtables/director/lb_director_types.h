@@ -315,7 +315,7 @@ enum {
 	LB_CONN_CLIENT6 = 1 << 13,
 	LB_CONN_SERVER6 = 1 << 14,
 	/* The word is as a packet has left it that needs an answer: the first SYN (lb_outcome_server.h), or in an established
-	 * client's entry the server's data (lb_note.h). Any change clears it. */
+	 * connection the server's data (lb_note.h, lb_conn_ignored_for). Any change clears it. */
 	LB_CONN_AWAITED = 1 << 15,
 	LB_CONN_IPV6 = LB_CONN_CLIENT6 | LB_CONN_SERVER6,
 	LB_CONN_ROUTED = 1 << 30, /* the node's conntrack has seen its first packet, and so must see the others (lb_defer.h) */

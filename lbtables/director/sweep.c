@@ -88,6 +88,8 @@ static bool end_if_abandoned(struct lb_env *env, uint32_t index, uint64_t word, 
 		return false;
 	if (lb_conn_idle(word, now) < patience || !read_open(env, index, word, &client, &reply))
 		return false;
+	if (lb_conn_awaits_ack(reply.conn.word)) /* only a peer knows whether the server still retransmits */
+		return false;
 	if (!lb_conn_ignored_for(word, reply.conn.word, now) || lb_conn_idle(reply.conn.word, now) < LB_TICKS_GIVEN_UP)
 		return false;
 	if (!__sync_bool_compare_and_swap(&env->tables->conns[index].word, word, reset))
