@@ -30,6 +30,7 @@ enum {
 	LB_SCARCITY_LEVELS = 16, /* lb_port_probe.h */
 	LB_LINE_SHIFT = 3,       /* a cache line has 2^3 words */
 	LB_IP_ID_COUNTERS = 64,
+	LB_DOUBTS = 2048,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
 	LB_GUE_LEN = 20 + 8 + 4, /* to an IPv6 server both are LB_IP6_GROWTH longer */
@@ -97,6 +98,7 @@ struct lb_director_state {
 	uint64_t cursors[LB_POOLS_MAX];
 	uint64_t ip_ids[LB_IP_ID_COUNTERS << LB_LINE_SHIFT]; /* lb_datagram.h */
 	struct lb_port_loans loans;
+	uint64_t doubts[LB_DOUBTS]; /* lb_refusal.h */
 };
 
 /* Where a word lies in an array of count, so that neighbouring ids get different cache lines. */

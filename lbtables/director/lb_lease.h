@@ -68,31 +68,56 @@ lb_inline bool lb_lease_gives_way(uint64_t word, uint32_t now)
 	return !word || lb_lease_idle(word, now) >= lb_lease_holds_for(word);
 }
 
+/* The port's live lease on this page, or NULL. *read: its word. */
+lb_inline const struct lb_lease *lb_lease_on(struct lb_env *env, uint64_t page, const struct lb_conn *reply, uint32_t now,
+					     uint64_t *read)
+{
+	const struct lb_lease *lease = lb_lease_at(env, page, lb_lease_place(reply));
+
+	if (!lease)
+		return lease;
+	*read = lb_acquire(lease, word);
+	return *read >> LB_LEASE_PAGE_SHIFT == page && lb_lease_is_live(*read, now) ? lease : (const struct lb_lease *)0;
+}
+
 /* Would Linux's TIME-WAIT refuse the SYN for its timestamp (RFC 7323 section 5)? */
 lb_inline bool lb_lease_is_newer(const struct lb_lease *lease, uint64_t word, const struct lb_numbers *syn)
 {
 	return syn->is_stamped && (word & LB_LEASE_STAMPED) && lb_number_before(syn->stamp, lb_read_once32(&lease->stamp));
 }
 
+/* The TIME-WAIT that d->flow's unanswered SYN has met, or NULL. *read: its word. */
+lb_inline const struct lb_lease *lb_lease_inherited(struct lb_env *env, const struct lb_directed *d, uint64_t *read)
+{
+	const struct lb_director *director = lb_env_director(env);
+	const struct lb_lease *lease;
+	struct lb_conn reply;
+
+	if (!director)
+		return (const struct lb_lease *)0;
+	lb_conn_key_reply(&d->flow.conn, &reply);
+	lease = lb_lease_on(env, lb_lease_page(director, &reply), &reply, d->now, read);
+	return *read & LB_LEASE_INHERITED ? lease : (const struct lb_lease *)0;
+}
+
 /* For the unanswered SYN of d->flow. 0: no TIME-WAIT is in its way. Else it sets d->segment.unstamps. */
 lb_cold int lb_lease_is_inherited(struct lb_env *env, struct lb_directed *d)
 {
-	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
-	const struct lb_lease *lease;
-	struct lb_conn reply;
-	uint64_t page, word;
+	uint64_t word = 0;
+	const struct lb_lease *lease = env && d ? lb_lease_inherited(env, d, &word) : (const struct lb_lease *)0;
 
-	if (!director)
-		return 0;
-	lb_conn_key_opposite(&d->flow.conn, &reply);
-	page = lb_lease_page(director, &reply);
-	lease = lb_lease_at(env, page, lb_lease_place(&reply));
 	if (!lease)
-		return 0;
-	word = lb_acquire(lease, word);
-	if (word >> LB_LEASE_PAGE_SHIFT != page || !(word & LB_LEASE_INHERITED) || !lb_lease_is_live(word, d->now))
 		return 0;
 	d->segment.unstamps = lb_lease_is_newer(lease, word, &d->segment.numbers);
 	return 1;
+}
+
+/* Is the bare ACK in d->segment that TIME-WAIT's? */
+lb_cold int lb_lease_has_sent(struct lb_env *env, const struct lb_directed *d)
+{
+	uint64_t word = 0;
+	const struct lb_lease *lease = env && d ? lb_lease_inherited(env, d, &word) : (const struct lb_lease *)0;
+
+	return lease && lb_read_once32(&lease->client_end) == d->segment.numbers.ack;
 }
 #endif

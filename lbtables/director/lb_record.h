@@ -2,12 +2,11 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_RECORD_H
 #define FL_LBTABLES_DIRECTOR_LB_RECORD_H
 /*
- * Records: entries of the flow table that hold the numbers of a PROXY handshake, or of a refusal (lb_refusal.h). They have
- * the key of the source port's replies.
+ * Records: entries of the flow table that hold the numbers of a PROXY handshake. They have the key of the source port's replies.
  *
- *   numbers[]   the client's and the server's first numbers after the SYN. Instead of the latter, what a reset acknowledged
+ *   numbers[]   the client's and the server's first numbers after the SYN
  *   to_ports    the client's window
- *   word        whether the server has answered, the turns, and what has followed a refusal
+ *   word        whether the server has answered, and the turns
  *
  * A record stays when the next flow takes the port, and that flow writes into it again. Each direction writes only its own
  * fields, after it has set the record's time: a record is never removed within LB_TICKS_SETTLED of that.
@@ -19,12 +18,7 @@ enum {
 	LB_RECORD_HANDSHAKE = LB_CONN_LIVE | LB_CONN_RECORD | LB_CONN_UDP,
 	LB_RECORD_TURN = 1 << 16,
 	LB_RECORD_TURNS = 7 << 16,
-	LB_RECORD_ASKED = 1 << 19, /* since the second SYN of lb_refusal.h, the server has not shown that it listens */
-	LB_RECORD_REPEAT = 1 << 20,
-	LB_RECORD_REPEATS = 3 << 20, /* in how many ticks since then the client's SYN has gone to the server */
-	LB_RECORD_TICK = 1 << 22,
-	LB_RECORD_TICKS = 0xff << 22, /* the last of those */
-	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ASKED | LB_RECORD_REPEATS | LB_RECORD_TICKS,
+	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS,
 };
 
 /* Looks up the record for d->flow's source port. True: it is in d->record, and has not expired. */

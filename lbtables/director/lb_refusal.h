@@ -2,140 +2,69 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_REFUSAL_H
 #define FL_LBTABLES_DIRECTOR_LB_REFUSAL_H
 /*
- * Confirms a server's refusal before the client gets it.
+ * Tells a closed port's reset from that of a collision.
  *
- * After a SYN flood a server may keep a forged handshake on a source port that the node has given to a real client. If that
- * client's number lies in the handshake's window, the server resets both (RFC 793 section 3.9), just as a closed port would.
- * So the node turns the reset into a second SYN. Its number is far from the client's, so it never becomes a connection.
+ * After a SYN flood a server may keep a forged handshake on a source port that the node has given to a real client. The server
+ * answers that client's SYN with a bare ACK. The client resets the forged handshake, and repeats its SYN. But one SYN in 67,000
+ * lies in the handshake's window, and the server then resets both (RFC 793 section 3.9), just as a closed port would.
  *
- *   client            director                       server
- *   SYN n        -->  SYN n
- *                     SYN n + D                 <--  RST, acknowledges n + 1
+ * So each such ACK puts the resets of that address and port in *doubt*, for as long as a server keeps a handshake. The node
+ * turns a reset in doubt into the ACK that the other clients get. A closed port sends only resets, so the first of those ends the
+ * doubt after a moment, unless another collision renews it. That moment also lets tc arrive at the same edit as XDP.
  *
- *   closed:      <--  RST, acknowledges n + 1   <--  RST, acknowledges n + D + 1
- *   listening:   <--  unchanged                 <--  SYN-ACK, acknowledges n + D + 1. The client resets that, and repeats its SYN
- *
- * If the second SYN gets no answer, the client's repeated SYN takes its place. If the server ignores two of those, and has been
- * silent for LB_TICKS_REPEATED, its reset stands, for a firewall may have closed the port after it.
- *
- * The port's record has n + 1. Only numbers tell the two resets apart, so tc arrives at the same edit as XDP.
+ *   word  63   40 39                 0
+ *         | tag  | the end of the doubt |     in moments
  */
-#include "lbtables/director/lb_record.h"
+#include "lbtables/director/lb_lease.h"
+#include "lbtables/director/lb_segment.h"
 
 enum {
-	LB_REFUSAL_DISTANCE = 1 << 30,
-	LB_REFUSAL_SYN_MAX = 1 << 16, /* of the numbers that a SYN with data can take, or that a PROXY header shifts it by */
-	LB_REFUSAL_MSS = 536,         /* firewalls drop a SYN without one */
+	LB_MOMENT_SHIFT = 24, /* 17 ms: longer than a step of the kernel's coarse clock */
+	LB_DOUBT_TAG_SHIFT = 64 - LB_MOMENT_SHIFT,
+	LB_DOUBT_MOMENTS = LB_TICKS_REST << (LB_TICK_SHIFT - LB_MOMENT_SHIFT),
+	LB_DOUBT_LAST_MOMENTS = 2,  /* at least one whole */
+	LB_REFUSAL_SHIFT = 1 << 30, /* of the acknowledged number, which no client accepts then */
 };
 
-/* A server on the node answers by the node's own stack, where no packet can be turned. */
-lb_inline bool lb_refusal_may_confirm(struct lb_env *env, const struct lb_directed *d)
+/* Returns the word for the sender of d->flow's reply, or NULL. *now: what it would hold if the doubt ended in this moment. */
+lb_inline uint64_t *lb_refusal_doubt_of(struct lb_env *env, const struct lb_directed *d, uint64_t *now)
 {
-	const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
+	const struct lb_director *director = lb_env_director(env);
+	struct lb_director_state *state = lb_env_state(env);
+	uint64_t hash;
 
-	return server && server->forward < LB_FORWARD_LOCAL && lb_conn_is_masqueraded(&d->flow.conn) && !d->segment.fragment;
+	if (!director || !state || !lb_conn_is_masqueraded(&d->flow.conn))
+		return (uint64_t *)0;
+	hash = lb_flow_hash_words(director->secret, (uint32_t)d->flow.conn.addrs, (uint16_t)d->flow.conn.ports);
+	*now = hash >> LB_DOUBT_TAG_SHIFT << LB_DOUBT_TAG_SHIFT | lb_env_now_ns(env) >> LB_MOMENT_SHIFT;
+	return &state->doubts[hash % LB_DOUBTS];
 }
 
-/* Must this reset be confirmed? An earlier SYN-ACK may have been the forged handshake's, unless lb_proxy.h has judged it. */
-lb_inline bool lb_refusal_is_in_doubt(struct lb_env *env, uint64_t word)
+/* For a server's bare ACK of a SYN, in d->segment. A TIME-WAIT sends that too, even after its port has closed. */
+lb_cold int lb_refusal_note_collision(struct lb_env *env, struct lb_directed *d)
 {
-	const uint32_t options = lb_conn_options(env, word);
+	uint64_t now = 0, *doubt;
 
-	if ((options & LB_POOL_RESTS_PORTS) || (word & LB_CONN_ABORTED))
-		return false;
-	return !(options & LB_POOL_PROXY) || !(word & LB_CONN_ANSWERED);
-}
-
-/* Without LB_CONN_AWAITED in the reply's entry, the next SYN-ACK leaves the fast path (lb_track_judges). */
-lb_inline void lb_refusal_watch(struct lb_env *env, const struct lb_directed *d)
-{
-	struct lb_conn *entry = lb_env_conn(env, d->flow.index);
-	const uint64_t word = d->flow.conn.word;
-
-	if (entry)
-		__sync_val_compare_and_swap(&entry->word, word, word & ~(uint64_t)LB_CONN_AWAITED);
-}
-
-/* The reset in d->segment becomes the second SYN. */
-lb_inline void lb_refusal_turn(struct lb_directed *d)
-{
-	struct lb_segment *s = &d->segment;
-
-	lb_segment_put(s, LB_TCP_SEQ, s->numbers.ack - 1 + LB_REFUSAL_DISTANCE);
-	lb_segment_put(s, LB_TCP_ACK_SEQ, 0);
-	s->length = LB_TCP_MIN + 4;
-	s->tcp[LB_TCP_OFFSET] = (LB_TCP_MIN + 4) / 4 << 4;
-	s->tcp[LB_TCP_FLAGS] = LB_TCP_SYN;
-	lb_store32(s->tcp + LB_TCP_CHECK, 0); /* with the urgent pointer */
-	lb_store16(s->tcp + LB_TCP_WINDOW, LB_BE16(UINT16_MAX));
-	lb_store32(s->tcp + LB_TCP_MIN, LB_BE32(LB_TCP_MSS << 16 | LB_REFUSAL_MSS));
-	lb_segment_turn(s, &d->flow.conn);
-}
-
-/* For a reset with an ACK. is_known: the port's record is in d->record. Returns as lb_refusal_reply. */
-lb_inline int lb_refusal_reset(struct lb_env *env, struct lb_directed *d, bool is_known)
-{
-	const uint32_t distance = d->segment.numbers.ack - d->record.conn.numbers[1];
-
-	if (is_known && distance == LB_REFUSAL_DISTANCE) {
-		lb_segment_put(&d->segment, LB_TCP_ACK_SEQ, d->record.conn.numbers[1]);
-		return LB_DIRECT_EDIT;
-	}
-	if (is_known && !distance && lb_conn_idle(d->record.conn.word, d->now) > 0) /* it refuses the repeated SYN */
-		return LB_DIRECT_TO_CLIENT;
-	if (!lb_refusal_is_in_doubt(env, d->flow.conn.word))
-		return LB_DIRECT_TO_CLIENT;
-	if (!lb_record_make(env, d) || !lb_record_mark(env, d, LB_RECORD_REPEATS, LB_RECORD_ASKED))
-		return LB_DIRECT_TO_CLIENT;
-	lb_record_put(env, d, LB_RECORD_SERVER, d->segment.numbers.ack);
-	lb_refusal_watch(env, d);
-	lb_refusal_turn(d);
-	return LB_DIRECT_EDIT;
-}
-
-/*
- * For a server's segment before the connection is established. Returns LB_DIRECT_EDIT for the second SYN, with d->flow turned, and
- * for the confirmed refusal. LB_DIRECT_SKIP: the server has accepted the second SYN. Else LB_DIRECT_TO_CLIENT.
- */
-lb_cold int lb_refusal_reply(struct lb_env *env, struct lb_directed *d)
-{
-	bool is_known;
-
-	if (!env || !d || !(d->segment.numbers.flags & LB_TCP_ACK) || !lb_refusal_may_confirm(env, d))
-		return LB_DIRECT_TO_CLIENT;
-	is_known = lb_record_find(env, d);
-	if (d->segment.numbers.flags & LB_TCP_RST)
-		return lb_refusal_reset(env, d, is_known);
-	if (!is_known)
-		return LB_DIRECT_TO_CLIENT;
-	if (d->record.conn.word & LB_RECORD_ASKED)
-		lb_record_mark(env, d, LB_RECORD_ASKED, 0);
-	return d->segment.numbers.ack == d->record.conn.numbers[1] + LB_REFUSAL_DISTANCE ? LB_DIRECT_SKIP : LB_DIRECT_TO_CLIENT;
-}
-
-/* For a repeated SYN: has the server refused it, and sent nothing since? The record is then in d->record. */
-lb_cold int lb_refusal_is_unconfirmed(struct lb_env *env, struct lb_directed *d)
-{
-	if (!env || !d || !lb_record_find(env, d) || !(d->record.conn.word & LB_RECORD_ASKED))
+	if (!env || !d || lb_lease_has_sent(env, d))
 		return 0;
-	return d->record.conn.numbers[1] - d->segment.numbers.seq + LB_REFUSAL_SYN_MAX < 2 * LB_REFUSAL_SYN_MAX;
+	doubt = lb_refusal_doubt_of(env, d, &now);
+	if (doubt && lb_read_once(doubt) != now + LB_DOUBT_MOMENTS)
+		lb_write_once(doubt, now + LB_DOUBT_MOMENTS);
+	return 0;
 }
 
-/* For such a SYN. Returns LB_DIRECT_TO_SERVER or LB_DIRECT_RESET. Only a tick's first SYN counts, since tc may judge it again. */
-lb_inline int lb_refusal_repeat(struct lb_env *env, const struct lb_directed *d)
+/* For a server's reset of a SYN, in d->segment. 1: it is in doubt, and has become a bare ACK. */
+lb_cold int lb_refusal_hide(struct lb_env *env, struct lb_directed *d)
 {
-	struct lb_conn *entry = lb_env_conn(env, d->record.index);
-	const uint64_t word = d->record.conn.word;
-	const uint32_t repeats = (uint32_t)word & LB_RECORD_REPEATS;
-	const uint32_t tick = d->now * LB_RECORD_TICK & LB_RECORD_TICKS;
-	const uint64_t counted = ((word & ~(uint64_t)LB_RECORD_TICKS) | tick) + LB_RECORD_REPEAT;
+	uint64_t now = 0, *doubt = env && d ? lb_refusal_doubt_of(env, d, &now) : (uint64_t *)0;
+	const uint64_t word = doubt ? lb_read_once(doubt) : 0;
 
-	if (repeats && (word & LB_RECORD_TICKS) == tick)
-		return LB_DIRECT_TO_SERVER;
-	if (repeats == 2 * LB_RECORD_REPEAT)
-		return lb_conn_idle(word, d->now) < LB_TICKS_REPEATED ? LB_DIRECT_TO_SERVER : LB_DIRECT_RESET;
-	if (entry)
-		__sync_val_compare_and_swap(&entry->word, word, counted);
-	return LB_DIRECT_TO_SERVER;
+	if (!doubt || (word ^ now) >> LB_DOUBT_TAG_SHIFT || word <= now || d->segment.fragment)
+		return 0;
+	if (word > now + LB_DOUBT_LAST_MOMENTS)
+		__sync_val_compare_and_swap(doubt, word, now + LB_DOUBT_LAST_MOMENTS);
+	d->segment.tcp[LB_TCP_FLAGS] = LB_TCP_ACK;
+	lb_segment_put(&d->segment, LB_TCP_ACK_SEQ, d->segment.numbers.ack + LB_REFUSAL_SHIFT);
+	return 1;
 }
 #endif

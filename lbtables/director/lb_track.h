@@ -17,6 +17,14 @@ lb_inline bool lb_track_closes(const struct lb_conn *flow, uint32_t tcp_flags, u
 	return (flow->word & LB_CONN_ANSWERED) && lb_conn_is_masqueraded(flow);
 }
 
+/* Is it a server's reset of the SYN? A SYN-ACK before it may have been a forged handshake's. */
+lb_inline bool lb_track_is_refusal(uint64_t word, uint32_t tcp_flags)
+{
+	if ((word & (LB_CONN_REPLY | LB_CONN_ESTABLISHED | LB_CONN_ABORTED)) != LB_CONN_REPLY)
+		return false;
+	return (tcp_flags & (LB_TCP_RST | LB_TCP_ACK)) == (LB_TCP_RST | LB_TCP_ACK);
+}
+
 /* May lb_track drop or edit this segment of a translated connection? It is not lb_is_plainly_open. */
 lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, uint32_t options)
 {
@@ -31,11 +39,11 @@ lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, u
 		       ((tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)) || (word & LB_CONN_FINS) == LB_CONN_FINS);
 	}
 	if (word & LB_CONN_ANSWERED)
-		return (tcp_flags & LB_TCP_RST) && (word & (LB_CONN_REPLY | LB_CONN_ESTABLISHED)) == LB_CONN_REPLY;
+		return lb_track_is_refusal(word, tcp_flags);
 	if (!lb_conn_is_masqueraded(flow))
 		return false;
 	if (word & LB_CONN_REPLY)
-		return !(tcp_flags & LB_TCP_SYN) || !(word & LB_CONN_AWAITED);
+		return !(tcp_flags & LB_TCP_SYN);
 	return (tcp_flags & LB_TCP_SYN) && !(options & LB_POOL_RESTS_PORTS);
 }
 
@@ -162,8 +170,6 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 /* A SYN that comes again: from XDP to tc, or from the client. A TIME-WAIT may have refused it in silence, as FreeBSD's does. */
 lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 {
-	if (lb_refusal_is_unconfirmed(env, d))
-		return lb_refusal_repeat(env, d);
 	if (!lb_lease_is_inherited(env, d))
 		return LB_DIRECT_TO_SERVER;
 	if (lb_conn_idle(d->flow.conn.word, d->now) > 0 && !(d->flow.conn.word & LB_CONN_RESET))
@@ -174,16 +180,13 @@ lb_inline int lb_track_syn(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_EDIT;
 }
 
-/* For a reply before the connection is established. */
-lb_inline int lb_track_early_reply(struct lb_env *env, struct lb_directed *d)
+/* For an unanswered SYN's reply that is neither a SYN-ACK nor a reset. The server still has the port's last connection. */
+lb_inline int lb_track_collision(struct lb_env *env, struct lb_directed *d)
 {
-	const uint32_t flags = d->segment.tcp[LB_TCP_FLAGS];
-	const int action = lb_refusal_reply(env, d);
-
-	if ((flags & (LB_TCP_SYN | LB_TCP_RST)) || (d->flow.conn.word & LB_CONN_ANSWERED))
-		return action;
-	/* The server still has the port's last connection. Its bare ACK makes the client reset that. */
-	return lb_segment_payload(&d->segment) || (flags & LB_TCP_FIN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
+	if (lb_segment_payload(&d->segment) || (d->segment.numbers.flags & LB_TCP_FIN))
+		return LB_DIRECT_DROP;
+	lb_refusal_note_collision(env, d);
+	return LB_DIRECT_SKIP; /* the bare ACK makes the client reset that connection */
 }
 
 /* Judges d->segment. Returns as lb_track, but LB_DIRECT_SKIP for a reply that changes no state. */
@@ -194,14 +197,11 @@ lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
 	int action = lb_direct_onward(d);
 
 	d->reason = LB_REASON_DROP_SERVER_STALE;
-	if (action == LB_DIRECT_TO_CLIENT && !(d->flow.conn.word & LB_CONN_ESTABLISHED)) {
-		action = lb_track_early_reply(env, d);
-		if (action == LB_DIRECT_DROP || action == LB_DIRECT_SKIP || !(d->flow.conn.word & LB_CONN_REPLY))
-			return action;
-	} else if (!(d->flow.conn.word & LB_CONN_ANSWERED) && d->opening && !(options & LB_POOL_RESTS_PORTS)) {
-		action = lb_track_syn(env, d);
-		if (action == LB_DIRECT_RESET)
-			return action;
+	if (!(d->flow.conn.word & LB_CONN_ANSWERED)) {
+		if (action == LB_DIRECT_TO_CLIENT && !(d->segment.numbers.flags & (LB_TCP_SYN | LB_TCP_RST)))
+			return lb_track_collision(env, d);
+		if (action == LB_DIRECT_TO_SERVER && d->opening && !(options & LB_POOL_RESTS_PORTS))
+			action = lb_track_syn(env, d);
 	}
 	if ((options & LB_POOL_PROXY) && action != LB_DIRECT_OPEN) {
 		const int proxied = d->flow.conn.word & LB_CONN_REPLY ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);
@@ -256,6 +256,8 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 	reply = d->flow.conn.word & LB_CONN_REPLY;
 	if (reply && lb_node_port_is_in_doubt(d->flow.conn.word, d->segment.tcp[LB_TCP_FLAGS]) && lb_node_port_cedes(env, hook, d))
 		return LB_DIRECT_LEAVE;
+	if (lb_track_is_refusal(d->flow.conn.word, d->segment.numbers.flags) && lb_refusal_hide(env, d))
+		return lb_segment_finish(env, hook, &d->segment) ? LB_DIRECT_EDIT : lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	action = lb_track_numbers(env, d);
 	/* These three leave the flow's state as it is. A skipped reply still goes to its client. */
 	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_DROP || action == LB_DIRECT_RESET)

@@ -19,7 +19,12 @@ FORGED_NUMBER = 1000000
 LIMITS = {"flows": 1 << 16}
 DEAF_PORTS = range(20000, 20100)
 DEAF = f"""table inet deaf {{
-    chain in {{ type filter hook input priority 0; tcp dport {DEAF_PORTS[0]}-{DEAF_PORTS[-1]} drop; }}
+    counter collisions {{}}
+    chain in {{
+        type filter hook input priority 0
+        tcp dport {DEAF_PORTS[0]}-{DEAF_PORTS[-1]} tcp flags == ack counter name collisions
+        tcp dport {DEAF_PORTS[0]}-{DEAF_PORTS[-1]} drop
+    }}
 }}"""
 ONE_SYN_A_PORT = """table inet once {
     set seen { type inet_service . inet_service; flags dynamic; }
@@ -46,14 +51,27 @@ class ForgedHandshakes(Premises):
         return make_socket(self.client, port=port, address=any_address(address),
                            options=[(socket.IPPROTO_TCP, *option) for option in options])
 
+    def collisions(self):
+        return self.client.output("nft list counter inet deaf collisions")
+
     def forge(self, front):
-        def handshakes():
-            with self.socket(FORGED_NUMBER, front[0], next(ports)) as deaf, contextlib.suppress(BlockingIOError):
+        """As in any flood that uses a port twice, a forged SYN then meets an earlier one's handshake."""
+        def send(number):
+            with self.socket(number, front[0], next(ports)) as deaf, contextlib.suppress(BlockingIOError):
                 deaf.setblocking(False)
                 deaf.connect(front)
-            return len(self.one.output(f"ss -Htn state syn-recv sport = :{front[1]}").splitlines())
+
+        def fills_ports():
+            send(FORGED_NUMBER)
+            return len(self.one.output(f"ss -Htn state syn-recv sport = :{front[1]}").splitlines()) == SOURCE_PORTS
+
+        def collides():
+            send(FORGED_NUMBER // 2)
+            return self.collisions() != before
         ports = itertools.cycle(DEAF_PORTS)
-        wait_for(lambda: handshakes() == SOURCE_PORTS, WAIT_S, "the server has a handshake on each port")
+        wait_for(fills_ports, WAIT_S, "the server has a handshake on each port")
+        before = self.collisions()
+        wait_for(collides, WAIT_S, "the server answers a forged SYN with a bare ACK")
 
     def flooded(self, **keys):
         """Yields the address and the server's socket for each family."""
@@ -76,7 +94,7 @@ class ForgedHandshakes(Premises):
         client = self.connect(front)
         self.enterContext(server.accept()[0]).send(b"welcome")
         self.assertEqual(client.recv(100), b"welcome")
-        self.assertEqual(self.one.snmp()["TcpExtEmbryonicRsts"], before + 2)  # the forged handshake, and that of the node's second SYN
+        self.assertEqual(self.one.snmp()["TcpExtEmbryonicRsts"], before + 1)
 
     def test_client_is_served(self):
         for front, server in self.flooded():
@@ -86,13 +104,24 @@ class ForgedHandshakes(Premises):
         for front, server in self.flooded(proxy_protocol=True):
             self.assert_served_at(front, server)
 
+    def test_client_is_served_without_port_reuse(self):
+        for front, server in self.flooded(port_reuse=False):
+            self.assert_served_at(front, server)
+
+    def test_server_that_stops_after_a_flood_refuses(self):
+        for front, server in self.flooded():
+            server.close()
+            self.assertRaises(ConnectionRefusedError, self.connect, front)
+
     def syns_to_refusal(self, **keys):
-        """Yields for each family how many SYNs a client has sent until it was refused."""
+        """Yields for each family how many SYNs a client has sent until it was refused. The server has sent one reset."""
         port = next(PORTS)
         self.serve(self.both([self.one], port, **keys)[:len(self.families)], limits=LIMITS)
         for family in self.families:
             before = self.client.snmp()["TcpExtTCPSynRetrans"]
+            resets = self.one.snmp()["TcpOutRsts"]
             self.assertRaises(ConnectionRefusedError, self.connect, (family(VIP), port))
+            self.assertEqual(self.one.snmp()["TcpOutRsts"], resets + 1)
             yield 1 + self.client.snmp()["TcpExtTCPSynRetrans"] - before
 
     def test_closed_port_refuses_the_first_syn(self):
@@ -102,8 +131,7 @@ class ForgedHandshakes(Premises):
     def test_firewall_that_closes_a_port_after_a_reset(self):
         self.one.run(["nft", "-f", "-"], input=ONE_SYN_A_PORT)
         self.addCleanup(self.one.run, "nft delete table inet once")
-        self.assertEqual(set(self.syns_to_refusal(port_reuse=False)), {1})
-        self.assertGreater(next(self.syns_to_refusal()), 2)
+        self.assertEqual(set(self.syns_to_refusal()), {1})
 
 
 class ForgedHandshakesTest(ForgedHandshakes, unittest.TestCase):

@@ -9,7 +9,6 @@
 
 #include "lbtables/director/lb_director_host.h"
 #include "lbtables/write/tables.h"
-#include "tests/unit/lbtables/packets6.h"
 
 void bed_fail(const char *file, int line, const char *condition)
 {
@@ -340,48 +339,6 @@ struct outcome bed_request(struct bed *b, struct tuple t, uint8_t flags)
 struct outcome bed_reply(struct bed *b, const struct outcome *request, uint8_t flags)
 {
 	return send_plain(b, tuple_reverse(request->tuple), flags, request->forward == LB_FORWARD_LOCAL);
-}
-
-/* Of two neighbouring fields. */
-static void swap_bytes(uint8_t *first, size_t size)
-{
-	uint8_t kept[16];
-
-	memcpy(kept, first, size);
-	memcpy(first, first + size, size);
-	memcpy(first + size, kept, size);
-}
-
-bool bed_refuse_second_syn(struct packet *p)
-{
-	uint8_t *ip = packet_at(p, 14), *tcp = ip + (ip_is_6(ip) ? 40 : 20);
-
-	if (tcp[13] != TCP_SYN)
-		return false;
-	packet_ethernet(p, NULL, NULL, get16(packet_at(p, 12)));
-	swap_bytes(tcp, 2);
-	put32(tcp + 8, get32(tcp + 4) + 1);
-	put32(tcp + 4, 0);
-	tcp[13] = TCP_RST | TCP_ACK;
-	if (ip_is_6(ip)) {
-		swap_bytes(ip + 8, 16);
-		upper_check_set(ip);
-	} else {
-		swap_bytes(ip + 12, 4);
-		l4_check_set(ip, l4_length(ip));
-	}
-	return true;
-}
-
-struct outcome bed_refuse(struct bed *b, const struct outcome *request)
-{
-	const struct packet_spec spec = bed_spec(tuple_reverse(request->tuple), TCP_RST | TCP_ACK);
-	struct outcome o;
-	struct packet p;
-
-	packet_build(&p, &spec);
-	o = bed_send(b, &p, request->forward == LB_FORWARD_LOCAL);
-	return bed_refuse_second_syn(&p) ? bed_send(b, &p, false) : o;
 }
 
 uint32_t bed_audit(const struct bed *b)

@@ -72,10 +72,6 @@ struct packet_spec bed_spec(struct tuple t, uint8_t flags);
 struct outcome bed_request(struct bed *b, struct tuple t, uint8_t flags);
 /* The server's answer to a request that it got. */
 struct outcome bed_reply(struct bed *b, const struct outcome *request, uint8_t flags);
-/* If the frame that has left is the second SYN of lb_refusal.h, it becomes a closed port's answer. For either family. */
-bool bed_refuse_second_syn(struct packet *p);
-/* The server refuses a SYN that it got, and the second one. */
-struct outcome bed_refuse(struct bed *b, const struct outcome *request);
 
 /* Aborts unless tags match entries, loads match a recount, and each flow's server exists. Returns the entries. */
 uint32_t bed_audit(const struct bed *b);

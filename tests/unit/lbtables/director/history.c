@@ -330,41 +330,6 @@ static void server_sends(struct history *h, struct slot *c, uint8_t flags)
 	c->unanswered = c->unanswered ?: now(h);
 }
 
-/* Sends the frame again now and then, as when XDP leaves it to tc. */
-static struct outcome send_alike(struct history *h, struct packet *p, bool from_node)
-{
-	struct packet again = *p;
-	const struct outcome o = bed_send(h->bed, p, from_node);
-
-	if (below(h, 2)) {
-		BED_CHECK(bed_send(h->bed, &again, from_node).action == o.action);
-		BED_CHECK(!memcmp(packet_at(p, 34), packet_at(&again, 34), 20));
-	}
-	return o;
-}
-
-/* The client gets the reset as the server has first sent it, with or without a second SYN. */
-static void server_refuses(struct history *h, struct slot *c)
-{
-	const struct packet_spec s = bed_spec(tuple_reverse(c->seen.tuple), TCP_RST | TCP_ACK);
-	struct outcome o;
-	struct packet p;
-	uint32_t ack;
-
-	if (is_one_way(c))
-		return;
-	packet_build(&p, &s);
-	ack = get32(packet_at(&p, 42));
-	o = send_alike(h, &p, c->seen.forward == LB_FORWARD_LOCAL);
-	if (bed_refuse_second_syn(&p)) {
-		BED_CHECK(tuple_equals(o.tuple, c->seen.tuple) && get32(packet_at(&p, 42)) != ack);
-		o = send_alike(h, &p, false);
-	}
-	BED_CHECK(o.action == LB_DIRECT_TO_CLIENT && tuple_equals(o.tuple, tuple_reverse(c->tuple)));
-	BED_CHECK(get32(packet_at(&p, 42)) == ack && *packet_at(&p, 47) == (TCP_RST | TCP_ACK));
-	c->last = now(h);
-}
-
 /* From a router on either side, or from the node's own kernel. */
 static void report_error(struct history *h, struct slot *c)
 {
@@ -438,7 +403,7 @@ static void shake_hands(struct history *h, struct slot *c)
 		server_sends(h, c, TCP_SYN | TCP_ACK);
 		c->phase = ANSWERED;
 	} else {
-		server_refuses(h, c);
+		server_sends(h, c, TCP_RST | TCP_ACK);
 		end(c, is_one_way(c));
 	}
 }

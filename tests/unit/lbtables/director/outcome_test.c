@@ -38,7 +38,7 @@ static void each_outcome_counts_once(void **state)
 		count_on(1);
 		for (int i = 0; i < 2; i++) {
 			bed_reply(bed, &good, TCP_SYN | TCP_ACK);
-			bed_refuse(bed, &bad);
+			bed_reply(bed, &bad, TCP_RST | TCP_ACK);
 			bed_request(bed, client(0), TCP_ACK);
 		}
 		assert_outcomes(epoch() + 1, .attempts = 3, .answered = 1, .refused = 1, .completed = 1);
@@ -106,8 +106,6 @@ static struct ends forward_ends(struct ends e, uint8_t flags)
 
 	families_build(&p, e, flags, 0);
 	o = families_send(bed, &p, false);
-	if ((flags & TCP_RST) && bed_refuse_second_syn(&p))
-		o = families_send(bed, &p, false);
 	assert_true(bed_is_forwarded(&o));
 	return families_ends(packet_at(&p, LB_ETH_LEN));
 }

@@ -64,6 +64,7 @@ struct site {
 	struct event *events;           /* a heap */
 	size_t event_count, event_room;
 	uint64_t order;
+	bool is_closed;
 };
 
 static uint32_t below(struct site *s, uint32_t bound)
@@ -299,12 +300,16 @@ static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 {
 	const uint32_t first = below(s, UINT32_MAX);
 
-	if (k->state == SYN_RECEIVED && in->seq + 1 == k->expected) {
+	if (s->is_closed && (k->state == OPEN || k->state == TIME_WAIT)) {
+		send_segment(s, k, k->next, TCP_ACK, 0);
+		return;
+	}
+	if (!s->is_closed && k->state == SYN_RECEIVED && in->seq + 1 == k->expected) {
 		transmit(s, k, k->first);
 		return;
 	}
 	/* The latter is tcp_check_req of Linux. */
-	if (s->options.is_closed || (k->state == SYN_RECEIVED && in->seq - k->expected < s->options.window)) {
+	if (s->is_closed || (k->state == SYN_RECEIVED && in->seq - k->expected < s->options.window)) {
 		s->figures.collided += in->connection != FORGED;
 		*k = (struct socket){tuple_reverse(in->tuple), CLOSED, in->connection, .expected = in->seq + 1, .is_server = true};
 		send_segment(s, k, 0, TCP_RST | TCP_ACK, 0);
@@ -485,6 +490,7 @@ struct site_figures site_run(struct bed *b, const struct site_options *options)
 
 		run_until(s, at_ns);
 		b->env.now_ns = at_ns;
+		s->is_closed = options->is_closed && id > options->accepted;
 		for (; forged < (uint64_t)id * options->flood_rate / options->rate; forged++)
 			forge(s);
 		open_connection(s, id);

@@ -20,7 +20,8 @@ struct site_options {
 	bool freebsd;        /* its TIME-WAIT ignores timestamps and resets, and refuses in silence */
 	bool backlog;        /* the server keeps forged handshakes and sends no cookies */
 	uint32_t window;     /* of a handshake that it keeps: it resets another SYN whose number lies within */
-	bool is_closed;      /* the server refuses each SYN */
+	bool is_closed;      /* the server refuses each SYN, */
+	uint32_t accepted;   /* once so many connections have begun */
 	struct director_options service;
 };
 
@@ -32,7 +33,7 @@ struct site_figures {
 	uint32_t turned_away;       /* clients whose SYN has got a reset */
 	uint32_t dropped;           /* real SYNs, by the director */
 	uint32_t reused;            /* SYNs that ended a TIME-WAIT */
-	uint32_t unstamped, turned; /* SYNs that lost their timestamp; PROXY headers or second SYNs made of a server's segment */
+	uint32_t unstamped, turned; /* SYNs that lost their timestamp; PROXY headers made of a server's segment */
 };
 
 /* The bed is empty afterwards. */

@@ -164,6 +164,28 @@ static void closed_port_refuses_at_once_in_a_flood(void **state)
 	}
 }
 
+/* It leaves TIME-WAITs on most ports, or collisions of a flood that goes on. Only the clients of the first 50 ms may wait. */
+static void server_that_stops_refuses_at_once(void **state)
+{
+	(void)state;
+	for (uint32_t i = 0; i < 4; i++) {
+		const uint32_t rate = i & 1 ? 500 : 10000;
+		const struct site_options o = {.rate = rate,
+					       .clients = 50,
+					       .delay_ms = 2,
+					       .flood_rate = i & 1 ? 20000 : 0,
+					       .backlog = true,
+					       .is_closed = true,
+					       .accepted = 4 * rate,
+					       .service.flags = i & 2 ? LB_POOL_PROXY : 0};
+		const struct site_figures f = run(o, GROUPS, seconds + 4);
+
+		assert_int_equal(f.turned_away, f.failed);
+		assert_in_range(f.completed, o.accepted - rate / 20, o.accepted);
+		assert_in_range(f.late, 0, o.flood_rate ? rate / 20 : 0);
+	}
+}
+
 /* A client's socket, as its server has seen it. */
 struct datagrams {
 	struct tuple client;
@@ -266,6 +288,7 @@ int main(void)
 	    cmocka_unit_test(flood_that_fits_the_servers_backlog),
 	    cmocka_unit_test(forged_handshakes_refuse_no_client),
 	    cmocka_unit_test(closed_port_refuses_at_once_in_a_flood),
+	    cmocka_unit_test(server_that_stops_refuses_at_once),
 	    CASE(udp_replies_reach_their_own_client),
 	    CASE(dns_frees_a_port_with_its_last_reply),
 	};

@@ -104,108 +104,73 @@ static void repeated_syn_leaves_a_reused_port(void **state)
 		       LB_REASON_DROP_SERVER_STALE);
 }
 
-/* Returns the server's tuple of a SYN that it has reset once. *second: the node's second SYN. */
-static struct tuple begin_refused(struct sent *second)
+/* Returns the server's tuple of a new SYN. */
+static struct tuple begin(uint32_t n)
+{
+	return tuple_reverse(send_tcp(client(n), TCP_SYN, 2 * FIRST, 0, 0).outcome.tuple);
+}
+
+/* Judged twice, as by XDP and then by tc. A hidden reset is an ACK that the client cannot accept. */
+static bool is_refused(struct tuple back)
+{
+	const struct sent first = send_tcp(back, TCP_RST | TCP_ACK, 0, 2 * FIRST + 1, 0);
+	const struct sent again = send_tcp(back, TCP_RST | TCP_ACK, 0, 2 * FIRST + 1, 0);
+	const bool is_reset = first.flags == (TCP_RST | TCP_ACK);
+
+	assert_int_equal(first.outcome.action, LB_DIRECT_TO_CLIENT);
+	assert_true(is_reset || first.flags == TCP_ACK);
+	assert_int_equal(first.ack == 2 * FIRST + 1, is_reset);
+	assert_int_equal(again.flags, first.flags);
+	return is_reset;
+}
+
+static void collide(uint32_t n)
+{
+	assert_int_equal(send_tcp(begin(n), TCP_ACK, SERVER_FIRST, FIRST - 1000, 0).flags, TCP_ACK);
+}
+
+static void collision_puts_resets_in_doubt_for_a_minute(void **state)
 {
 	struct tuple back;
+
+	(void)state;
+	serve_ports("1", 100);
+	assert_true(is_refused(begin(1)));
+	collide(2);
+	pass(63);
+	back = begin(3);
+	send_tcp(back, TCP_SYN | TCP_ACK, SERVER_FIRST, FIRST - 1000, 0); /* the forged handshake's */
+	assert_false(is_refused(back));
+	collide(4);
+	pass(69);
+	assert_true(is_refused(begin(5)));
+}
+
+static void closed_port_refuses_the_repeated_syn(void **state)
+{
+	(void)state;
+	serve_ports("1", 100);
+	collide(1);
+	assert_false(is_refused(begin(2)));
+	bed->env.now_ns += BED_SECOND / 25;
+	assert_true(is_refused(begin(2)));
+	assert_true(is_refused(begin(3)));
+}
+
+/* It answers so after the server's program has ended. */
+static void time_wait_puts_no_reset_in_doubt(void **state)
+{
+	(void)state;
+	serve_ports("1", 1);
+	open_and_close(client(1), true);
+	send_tcp(begin(2), TCP_ACK, SERVER_FIRST + 12, FIRST + 2, 0);
+	send_tcp(client(2), TCP_RST, FIRST + 2, 0, 0);
+	assert_true(is_refused(begin(2)));
 
 	serve_ports("1", 1);
-	back = tuple_reverse(send_tcp(client(1), TCP_SYN, FIRST, 0, 0).outcome.tuple);
-	*second = send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1, 0);
-	assert_int_equal(second->flags, TCP_SYN);
-	assert_true(tuple_equals(second->outcome.tuple, tuple_reverse(back)));
-	return back;
-}
-
-static int repeat_syn_after(uint32_t seconds)
-{
-	pass(seconds);
-	return send_tcp(client(1), TCP_SYN, FIRST, 0, 0).outcome.action;
-}
-
-static void assert_refusal(struct sent s)
-{
-	assert_true(tuple_equals(s.outcome.tuple, tuple_reverse(client(1))));
-	assert_int_equal(s.flags, TCP_RST | TCP_ACK);
-	assert_int_equal(s.ack, FIRST + 1);
-}
-
-static void forged_handshakes_syn_ack_confirms_no_refusal(void **state)
-{
-	struct tuple back;
-	struct sent second;
-
-	(void)state;
-	serve_ports("1", 1);
-	back = tuple_reverse(send_tcp(client(1), TCP_SYN, FIRST, 0, 0).outcome.tuple);
-	send_tcp(back, TCP_SYN | TCP_ACK, SERVER_FIRST, FIRST - 1000, 0);
-	second = send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1, 0);
-	assert_int_equal(second.flags, TCP_SYN);
-	assert_refusal(send_tcp(back, TCP_RST | TCP_ACK, 0, second.seq + 1, 0));
-}
-
-static void repeated_syn_stands_in_for_a_lost_second_one(void **state)
-{
-	struct sent second;
-	const struct tuple back = begin_refused(&second);
-
-	(void)state;
-	assert_int_equal(repeat_syn_after(2), LB_DIRECT_TO_SERVER);
-	assert_refusal(send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1, 0));
-}
-
-static void refusal_stands_after_seconds_of_silence(void **state)
-{
-	struct sent second;
-	struct tuple back;
-
-	(void)state;
-	begin_refused(&second);
-	assert_int_equal(repeat_syn_after(1), LB_DIRECT_TO_SERVER);
-	assert_int_equal(repeat_syn_after(2), LB_DIRECT_TO_SERVER);
-	assert_int_equal(repeat_syn_after(2), LB_DIRECT_RESET);
-
-	back = begin_refused(&second);
-	assert_int_equal(repeat_syn_after(1), LB_DIRECT_TO_SERVER);
-	send_tcp(back, TCP_ACK, SERVER_FIRST + 1, second.seq + 1, 0); /* its SYN-ACK was lost */
-	assert_int_equal(repeat_syn_after(6), LB_DIRECT_TO_SERVER);
-}
-
-/* The client's earlier SYNs may have been lost before the node. Each of these is judged twice, as by XDP and then by tc. */
-static void silence_counts_only_after_two_more_syns(void **state)
-{
-	struct sent second;
-
-	(void)state;
-	for (uint32_t gap_s = 2; gap_s <= 18; gap_s++) {
-		begin_refused(&second);
-		for (uint32_t i = 0; i < 2; i++) {
-			assert_int_equal(repeat_syn_after(gap_s), LB_DIRECT_TO_SERVER);
-			assert_int_equal(repeat_syn_after(0), LB_DIRECT_TO_SERVER);
-		}
-		assert_int_equal(repeat_syn_after(gap_s), LB_DIRECT_RESET);
-	}
-}
-
-/* Crowded leases narrow the choice to a window. Most ports are still free then. */
-static void full_window_ends_no_connection_in_an_outage(void **state)
-{
-	struct tuple back;
-
-	(void)state;
-	serve(BALANCING_FO, LB_FORWARD_FULLNAT, "1");
-	bed->tables.director.state->port_window = 4;
-	back = tuple_reverse(establish(client(0)).tuple);
-	for (uint32_t i = 0; i < 3; i++) {
-		pass(70);
-		send_tcp(back, TCP_ACK, SERVER_FIRST, FIRST, 10);
-	}
-	bed->tables.director.state->port_window = 4;
-	for (uint32_t n = 1; n < 20; n++) {
-		assert_false(tuple_equals(bed_request(bed, client(n), TCP_SYN).tuple, tuple_reverse(back)));
-		bed_request(bed, client(n), TCP_RST); /* an open connection would widen the window */
-	}
-	assert_true(tuple_equals(bed_request(bed, client(0), TCP_ACK).tuple, tuple_reverse(back)));
+	open_and_close(client(1), true);
+	collide(2); /* a forged SYN has ended the TIME-WAIT */
+	assert_false(is_refused(begin(2)));
 }
 
 static void server_without_a_port_passes_the_syn_on(void **state)
@@ -343,11 +308,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(port_is_free_when_both_fins_are_acknowledged),
 	    CASE(repeated_syn_leaves_a_reused_port),
-	    CASE(forged_handshakes_syn_ack_confirms_no_refusal),
-	    CASE(repeated_syn_stands_in_for_a_lost_second_one),
-	    CASE(refusal_stands_after_seconds_of_silence),
-	    CASE(silence_counts_only_after_two_more_syns),
-	    CASE(full_window_ends_no_connection_in_an_outage),
+	    CASE(collision_puts_resets_in_doubt_for_a_minute),
+	    CASE(closed_port_refuses_the_repeated_syn),
+	    CASE(time_wait_puts_no_reset_in_doubt),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
 	    CASE(clients_get_different_ip_ids),
