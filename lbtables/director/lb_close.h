@@ -64,35 +64,40 @@ lb_inline struct lb_lease_change lb_lease_from_client(struct lb_lease *lease, ui
 	return change;
 }
 
-/*
- * Notes d->segment.numbers: a FIN, or any segment after both. d->flow and d->other are the flow's entries, without the segment's
- * state. Returns LB_CONN_FINISHED or 0.
- */
-lb_cold uint32_t lb_lease_close(struct lb_env *env, const struct lb_directed *d)
+enum lb_close { LB_CLOSE_GOES_ON, LB_CLOSE_FINISHED, LB_CLOSE_NO_PLACE };
+
+lb_inline const struct lb_conn *lb_close_reply(const struct lb_directed *d)
+{
+	return d->flow.conn.word & LB_CONN_REPLY ? &d->flow.conn : &d->other.conn;
+}
+
+/* lb_lease_close for the port's place on this page; 0: its usual one. Returns enum lb_close. */
+lb_cold int lb_lease_close_on(struct lb_env *env, const struct lb_directed *d, uint64_t page)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 	struct lb_lease_change change;
 	const struct lb_conn *reply;
 	struct lb_lease *lease;
-	uint64_t page, word;
+	uint64_t word;
 
 	if (!director)
-		return 0;
-	reply = d->flow.conn.word & LB_CONN_REPLY ? &d->flow.conn : &d->other.conn;
-	page = lb_lease_page(director, reply);
+		return LB_CLOSE_GOES_ON;
+	reply = lb_close_reply(d);
+	if (!page)
+		page = lb_lease_page(director, reply);
 	lease = lb_lease_at(env, page, lb_lease_place(reply));
 	if (!lease)
-		return 0;
+		return LB_CLOSE_GOES_ON;
 	word = lb_acquire(lease, word);
 	/* No other port may get the place while this one writes its numbers. */
 	if (word >> LB_LEASE_PAGE_SHIFT != page || lb_lease_idle(word, d->now) >= lb_lease_holds_for(word) - LB_TICKS_SETTLED) {
 		const bool is_own = word >> LB_LEASE_PAGE_SHIFT == page;
 		const uint64_t renewed = lb_lease_word(page, d->now, is_own ? word & LB_LEASE_FLAGS : LB_LEASE_TAKEN);
 
-		if (!is_own && !lb_lease_gives_way(word, d->now))
-			return 0;
+		if (lb_lease_is_in_the_way(word, page, d->now))
+			return LB_CLOSE_NO_PLACE;
 		if (__sync_val_compare_and_swap(&lease->word, word, renewed) != word)
-			return 0;
+			return LB_CLOSE_GOES_ON;
 		word = renewed;
 	}
 	if (d->flow.conn.word & LB_CONN_REPLY)
@@ -107,11 +112,28 @@ lb_cold uint32_t lb_lease_close(struct lb_env *env, const struct lb_directed *d)
 		const uint64_t seen = next == word ? word : __sync_val_compare_and_swap(&lease->word, word, next);
 
 		if (seen == word)
-			return is_finished ? LB_CONN_FINISHED : 0;
+			return is_finished ? LB_CLOSE_FINISHED : LB_CLOSE_GOES_ON;
 		if (seen & ~word & LB_LEASE_INHERITED) /* the next connection has the port */
 			break;
 		word = seen;
 	}
+	return LB_CLOSE_GOES_ON;
+}
+
+/*
+ * Notes d->segment.numbers: a FIN, or any segment after both. d->flow and d->other are the flow's entries, without the segment's
+ * state. Returns LB_CONN_FINISHED or 0. With a spare lease the entries must stay, so it returns 0.
+ */
+lb_inline uint32_t lb_lease_close(struct lb_env *env, const struct lb_directed *d)
+{
+	const int result = lb_lease_close_on(env, d, 0);
+	uint64_t page;
+
+	if (__builtin_expect(result != LB_CLOSE_NO_PLACE, 1))
+		return result == LB_CLOSE_FINISHED ? LB_CONN_FINISHED : 0;
+	page = lb_lease_spare_page(env, lb_close_reply(d), d->now);
+	if (page)
+		lb_lease_close_on(env, d, page);
 	return 0;
 }
 #endif

@@ -482,6 +482,7 @@ struct lb_directed {
 	uint32_t window;  /* of a new flow: for lb_probe_draw */
 	uint16_t options; /* those of its pool */
 	bool masquerades; /* it gets a source of the node */
+	bool is_short;    /* it has found no free port */
 	uint16_t target_port_be;
 	bool opening;
 	uint8_t reason; /* enum lb_reason */

@@ -6,14 +6,19 @@
  * table.
  *
  * A port's lease has one place, beside those of the neighbouring ports towards the same server. A SYN thus judges eight ports by
- * one read. No lease with a close gives way before it has expired, LB_TICKS_REST after its last change. A connection whose place
- * another lease has goes without, and its reply's entry then stays for that time (lb_conn_rests_port).
+ * one read. No lease with a close gives way before it has expired, LB_TICKS_REST after its last change.
+ *
+ * If another lease has the place, the connection's reply's entry stays for that time (lb_conn_rests_port), so that no SYN overlooks
+ * the TIME-WAIT. Its numbers go to one of a few *spare* places. Only a SYN that has searched for long and meets that entry
+ * looks there.
  *
  *   a SYN takes the port --> TAKEN --> each FIN: its end --> each FIN is acknowledged --> no longer TAKEN: any SYN that it accepts
  *
  * A lease only advises. The reply's entry holds the port, and a long connection's lease expires while it is open.
  */
 #include "lbtables/director/lb_conn.h"
+
+enum { LB_LEASE_SPARES = 4 };
 
 /* reply: the key of the port's replies. */
 lb_inline uint64_t lb_lease_page(const struct lb_director *director, const struct lb_conn *reply)
@@ -68,6 +73,40 @@ lb_inline bool lb_lease_gives_way(uint64_t word, uint32_t now)
 	return !word || lb_lease_idle(word, now) >= lb_lease_holds_for(word);
 }
 
+/* Does another port's lease keep the place from one of this page? */
+lb_inline bool lb_lease_is_in_the_way(uint64_t word, uint64_t page, uint32_t now)
+{
+	return word >> LB_LEASE_PAGE_SHIFT != page && !lb_lease_gives_way(word, now);
+}
+
+/*
+ * The page of the port's spare lease, or else of a place for one; 0: there is neither. Each port has pages of its own, because
+ * the windows of other servers fill whole ones. reply: the key of its replies.
+ */
+lb_cold uint64_t lb_lease_spare_page(struct lb_env *env, const struct lb_conn *reply, uint32_t now)
+{
+	const struct lb_director *director = env && reply ? lb_env_director(env) : (const struct lb_director *)0;
+	uint64_t hash, vacant = 0;
+	uint32_t place;
+
+	if (!director)
+		return 0;
+	hash = lb_flow_hash_words(director->secret, reply->addrs, 1ULL << 32 | reply->ports);
+	place = lb_lease_place(reply);
+	LB_NO_UNROLL
+	for (uint64_t i = 0; i < LB_LEASE_SPARES; i++) {
+		const uint64_t page = (hash + i * 0x9e3779b97f4a7c15ULL) >> LB_LEASE_PAGE_SHIFT;
+		const struct lb_lease *lease = lb_lease_at(env, page, place);
+		const uint64_t word = lease ? lb_read_once(&lease->word) : 0;
+
+		if (word >> LB_LEASE_PAGE_SHIFT == page)
+			return page;
+		if (lb_lease_gives_way(word, now))
+			vacant = page;
+	}
+	return vacant;
+}
+
 /* The port's live lease on this page, or NULL. *read: its word. */
 lb_inline const struct lb_lease *lb_lease_on(struct lb_env *env, uint64_t page, const struct lb_conn *reply, uint32_t now,
 					     uint64_t *read)
@@ -97,6 +136,8 @@ lb_inline const struct lb_lease *lb_lease_inherited(struct lb_env *env, const st
 		return (const struct lb_lease *)0;
 	lb_conn_key_reply(&d->flow.conn, &reply);
 	lease = lb_lease_on(env, lb_lease_page(director, &reply), &reply, d->now, read);
+	if (!lease)
+		lease = lb_lease_on(env, lb_lease_spare_page(env, &reply, d->now), &reply, d->now, read);
 	return *read & LB_LEASE_INHERITED ? lease : (const struct lb_lease *)0;
 }
 

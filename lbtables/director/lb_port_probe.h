@@ -12,10 +12,13 @@
  *   16           the same after a tick: Linux drops a SYN that arrives while close() still holds the old socket's lock
  *   24           the same at once
  *   28           whose connection has not finished, if lb_source_port.h finds that it has ended
- *   32           that costs the SYN its timestamp, or that can have no lease
+ *   32           that costs the SYN its timestamp, or whose place another lease has
  *
- * While the leases are crowded, a SYN first makes LB_PROBES_IN_WINDOW probes in a window of the ports, where no open connection
- * gives way. If they fail, it begins again without a window.
+ * It searches up to three times:
+ *
+ *   1. while the leases are crowded, with LB_PROBES_IN_WINDOW probes in a window of the ports
+ *   2. all ports
+ *   3. all ports again. They are *short* now, and only now does an abandoned connection give way
  */
 #include "lbtables/director/lb_lease.h"
 #include "lbtables/director/lb_port_share.h"
@@ -29,6 +32,7 @@ enum {
 	LB_PROBE_UNFINISHED = 28,
 	LB_PROBE_ANY = 32,
 	LB_PROBES_IN_WINDOW = 48,
+	LB_PROBES_MISLED = 16,
 	LB_PROBES_A_DOUBLING = 4,  /* of a window, from LB_PROBE_UNFINISHED on */
 	LB_PORTS_A_CONNECTION = 4, /* in a window, for each open one */
 	LB_NO_REPLY_PORTS = 256,   /* enough for a server's NIC and sockets to spread them */
@@ -118,12 +122,10 @@ lb_cold int lb_probe_leases(struct lb_env *env, struct lb_directed *d, uint32_t 
 		word = lb_acquire(lease, word);
 		if (probe < LB_PROBES_A_STEP)
 			return 0;
-		if (!lb_lease_gives_way(word, d->now)) {
-			if (word >> LB_LEASE_PAGE_SHIFT != page)
-				return probe >= LB_PROBE_ANY;
-			if (probe < LB_PROBE_UNFINISHED)
-				return 0;
-		}
+		if (lb_lease_is_in_the_way(word, page, d->now))
+			return probe >= LB_PROBE_ANY;
+		if (!lb_lease_gives_way(word, d->now) && probe < LB_PROBE_UNFINISHED)
+			return 0;
 		if (lb_probe_has_numbers(page, word) && !lb_probe_is_accepted(lease, word, d, seq, probe))
 			return 0;
 	}
@@ -133,12 +135,44 @@ lb_cold int lb_probe_leases(struct lb_env *env, struct lb_directed *d, uint32_t 
 	return 1;
 }
 
-/* A bit for each port of this one's bucket that lies in the range. */
-lb_inline uint32_t lb_probe_ways(struct lb_port_range range, uint32_t port)
+/* The number of d's SYN, as the server will see it. */
+lb_inline uint32_t lb_probe_seq(const struct lb_directed *d)
+{
+	return d->segment.numbers.seq - (d->options & LB_POOL_PROXY ? lb_proxy_length(d->flow.conn.word) : 0);
+}
+
+/* For a port whose closed connection rests in d->other. 1: it has finished in a spare lease, which the SYN now chooses. */
+lb_cold int lb_probe_spare(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	const struct lb_lease *lease;
+	uint64_t page, word = 0;
+
+	if (!director || d->probe < LB_PROBE_ANY)
+		return 0;
+	/* The next close would find that lease's flags. */
+	if (lb_lease_on(env, lb_lease_page(director, &d->other.conn), &d->other.conn, d->now, &word))
+		return 0;
+	page = lb_lease_spare_page(env, &d->other.conn, d->now);
+	lease = lb_lease_on(env, page, &d->other.conn, d->now, &word);
+	if (!lease || (word & LB_LEASE_TAKEN) || !lb_probe_is_accepted(lease, word, d, lb_probe_seq(d), LB_PROBE_ANY))
+		return 0;
+	d->lease = (struct lb_lease_choice){word, lb_probe_taken(page, d->now, word)};
+	d->segment.unstamps = lb_lease_is_newer(lease, word, &d->segment.numbers);
+	return 1;
+}
+
+/*
+ * A bit for each port of this one's bucket that lies in the range. A long connection's port looks free there, and would always win
+ * over a neighbour whose place is another's. So a SYN that has been misled often keeps to the drawn port.
+ */
+lb_inline uint32_t lb_probe_ways(const struct lb_directed *d, struct lb_port_range range, uint32_t port)
 {
 	const uint32_t first = port / LB_LEASE_WAYS * LB_LEASE_WAYS, end = range.first + range.count;
 	uint32_t ways = (1U << LB_LEASE_WAYS) - 1;
 
+	if (d->tried >= LB_PROBES_MISLED)
+		return 1U << port % LB_LEASE_WAYS;
 	if (first + LB_LEASE_WAYS > end)
 		ways >>= first + LB_LEASE_WAYS - end;
 	if (first < range.first)
@@ -166,7 +200,8 @@ lb_inline uint32_t lb_probe_draw(const struct lb_director *director, const struc
 {
 	/* A SYN that comes again has another timestamp, and tries other ports. A datagram must find those that it shares. */
 	const bool varies = probe >= LB_PROBE_ANY && lb_probe_uses_leases(d) && d->segment.numbers.is_stamped;
-	const uint64_t salt = varies ? (uint64_t)d->segment.numbers.stamp << 32 | probe : probe;
+	const uint32_t nth = probe + d->is_short * LB_PORT_PROBES;
+	const uint64_t salt = varies ? (uint64_t)d->segment.numbers.stamp << 32 | nth : nth;
 	const uint32_t random = lb_table_hash(director->secret[1] | 1, d->flow.hash + salt);
 	uint64_t window = d->window;
 	uint32_t place;
@@ -187,7 +222,7 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	const struct lb_server *server = director ? lb_env_server(env, d->pick.server) : (const struct lb_server *)0;
 	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
 	struct lb_port_range range = {LB_SOURCE_PORT_FIRST, 65536 - LB_SOURCE_PORT_FIRST};
-	uint32_t port, seq;
+	uint32_t port;
 
 	if (!director || !server || !pool)
 		return 0;
@@ -208,10 +243,7 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	d->flow.conn.to_ports = (d->flow.conn.to_ports & 0xffff0000) | lb_swap16((uint16_t)port);
 	if (!lb_probe_uses_leases(d))
 		return !lb_share_is_claimed(env, d);
-	seq = d->segment.numbers.seq;
-	if (d->options & LB_POOL_PROXY)
-		seq -= lb_proxy_length(d->flow.conn.word);
-	return lb_probe_leases(env, d, probe, lb_probe_ways(range, port), seq);
+	return lb_probe_leases(env, d, probe, lb_probe_ways(d, range, port), lb_probe_seq(d));
 }
 
 /* Most ports of a window must be those of finished connections, so a server with many open ones gets a wider one. */

@@ -7,7 +7,7 @@
 
 /* After a new flow has found so many ports in use, it takes */
 enum {
-	LB_PORT_TRIED_SOME = 8,  /* that of a half-open, a reset or an abandoned connection */
+	LB_PORT_TRIED_SOME = 8,  /* that of a half-open or a reset connection */
 	LB_PORT_TRIED_MANY = 32, /* that of a UDP flow that was never answered, or of a connection that its server has closed */
 	LB_PORT_FLOODED = 48,    /* the next half-open or reset one at any age, if all were such */
 };
@@ -56,10 +56,6 @@ lb_inline bool lb_port_is_abandoned(struct lb_env *env, struct lb_directed *d)
 {
 	const int32_t patience = d->tried < LB_PORT_TRIED_MANY ? LB_TICKS_ABANDONED : LB_TICKS_REST;
 
-	if (d->tried < LB_PORT_TRIED_SOME)
-		return false;
-	if (d->window) /* ports may be free beyond it, and the client may only be in an outage */
-		return false;
 	if ((d->other.conn.word & LB_CONN_FIN_SERVER) && lb_conn_idle(d->other.conn.word, d->now) >= patience)
 		return true;
 	lb_conn_key_opposite(&d->other.conn, &d->record.conn);
@@ -76,8 +72,9 @@ lb_inline bool lb_port_is_abandoned(struct lb_env *env, struct lb_directed *d)
  *   returns      was not established, and has the PROXY protocol         by the rows for either
  *   returns      was neither established nor reset, and has numbers      by the rows for either
  *   returns      any                                                     at once
- *   another      is open                                                 if it is abandoned
+ *   another      is open                                                 if ports are short, and it is abandoned
  *   either       has finished, and has numbers                           at once
+ *   either       has closed, and a spare lease accepts the SYN           from LB_PROBE_ANY on
  *   either       is half-open                                            late
  *   either       was reset, and has numbers or lacks a FIN               late
  *   either       any                                                     never
@@ -99,8 +96,10 @@ lb_cold int lb_port_yields_tcp(struct lb_env *env, struct lb_directed *d, uint32
 		returns = false;
 	if (returns || ((word & LB_CONN_FINISHED) && has_numbers))
 		return 1;
+	if (lb_conn_rests_port(word))
+		return lb_probe_uses_leases(d) && lb_probe_spare(env, d);
 	if (lb_conn_is_open(word))
-		return lb_port_is_abandoned(env, d);
+		return d->is_short && lb_port_is_abandoned(env, d);
 	if (!lb_conn_is_half_open(word)) {
 		if (!(word & LB_CONN_RESET))
 			return 0;
@@ -226,11 +225,19 @@ lb_cold int lb_open_repeats(struct lb_env *env, struct lb_directed *d)
 	return d->repeat;
 }
 
-lb_inline void lb_port_next_probe(struct lb_directed *d)
+/* Goes on to the next probe, or to the next search of lb_port_probe.h. 0: the last one is over. */
+lb_cold int lb_port_next_probe(struct lb_directed *d)
 {
+	if (!d)
+		return 0;
 	d->probe++;
-	if (d->probe == LB_PROBES_IN_WINDOW && d->window && lb_probe_uses_leases(d))
+	if (d->probe == LB_PROBES_IN_WINDOW && d->window && lb_probe_uses_leases(d)) {
 		d->window = d->tried = d->probe = 0;
+	} else if (d->probe == LB_PORT_PROBES && d->opening && !d->is_short) {
+		d->is_short = true;
+		d->tried = d->lapsed = d->probe = 0;
+	}
+	return d->probe < LB_PORT_PROBES;
 }
 
 /* enum lb_probe. An open connection must keep its client's port. */
@@ -242,23 +249,25 @@ lb_cold int lb_open_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_direct
 	if (!state)
 		return LB_PROBE_FULL;
 	d->tried = d->lapsed = d->probe = 0;
+	d->is_short = false;
 	d->window = lb_conn_passes_no_reply(d->flow.conn.word) ? LB_NO_REPLY_PORTS : 0;
 	if (lb_probe_uses_leases(d)) {
 		d->probe = (uint8_t)lb_probe_first(lb_read_once16(&state->scarcity[d->pick.server % LB_SERVERS_MAX]), d->now);
 		d->window = lb_probe_window(env, state, d->pick.server);
 	}
 	LB_NO_UNROLL
-	for (uint64_t i = 0; i < LB_PROBES_IN_WINDOW + LB_PORT_PROBES && d->probe < LB_PORT_PROBES; i++) {
-		const bool has_port = lb_port_propose(env, d, d->probe) && !lb_node_port_is_avoided(state, d);
+	for (uint64_t i = 0; i < LB_PROBES_IN_WINDOW + 2 * LB_PORT_PROBES; i++) {
+		bool has_port;
 
+		__asm__ __volatile__("" : "+r"(state)); /* one stack slot, not one for each table */
+		has_port = lb_port_propose(env, d, d->probe) && !lb_node_port_is_avoided(state, d);
 		if (d->repeat && lb_open_repeats(env, d))
 			return LB_PROBE_RACE;
 		result = has_port ? lb_port_take(env, d) : LB_PROBE_BUSY;
 		if ((d->flow.conn.word & LB_CONN_UDP) && result == LB_PROBE_TAKEN && lb_node_port_gives_back(env, hook, d))
 			result = LB_PROBE_BUSY;
-		if (result < LB_PROBE_BUSY || adopts)
+		if (result < LB_PROBE_BUSY || adopts || !lb_port_next_probe(d))
 			break;
-		lb_port_next_probe(d);
 	}
 	if (lb_probe_uses_leases(d))
 		lb_probe_note_last(state, d, d->probe);

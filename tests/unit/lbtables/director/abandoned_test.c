@@ -314,8 +314,8 @@ static void fall_silent(struct abandoned *all, uint32_t count, uint32_t window)
 }
 
 /*
- * The model: silent clients keep their connections while most ports are free, and give way when none is. Neither depends on the
- * window to which crowded leases narrow a server's ports.
+ * The model: silent clients keep their connections while a quarter of the ports is free, and give way when none is. Neither
+ * depends on the node's share, or on the window to which crowded leases narrow a server's ports.
  */
 static void only_a_want_of_ports_ends_silent_connections(void **state)
 {
@@ -325,10 +325,11 @@ static void only_a_want_of_ports_ends_silent_connections(void **state)
 	for (uint32_t round = 0; round < 40; round++) {
 		const bool is_short = round % 2;
 		const uint32_t window = bed_below(&seed, 4) ? 16U << bed_below(&seed, 8) : 0;
-		const uint32_t count = is_short ? FEW_PORTS : FEW_PORTS / 32;
+		const uint32_t count = is_short ? FEW_PORTS : bed_below(&seed, FEW_PORTS * 3 / 4);
 
 		bed_close(bed);
 		bed = bed_open(4096, seed);
+		service.options.flags = bed_below(&seed, 2) ? 2 << LB_POOL_LAST_SHARE_SHIFT : 0;
 		serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
 		share_few_ports();
 		fall_silent(all, count, window);

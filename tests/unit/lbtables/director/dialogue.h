@@ -56,13 +56,18 @@ static inline struct dialogue dialogue_new(uint32_t n, uint64_t *seed)
 	return c;
 }
 
+static inline void dialogue_connect(struct dialogue *c)
+{
+	dialogue_send(c, CLIENT, TCP_SYN, 0);
+	dialogue_send(c, SERVER, TCP_SYN | TCP_ACK, 0);
+	dialogue_send(c, CLIENT, TCP_ACK, 0);
+}
+
 static inline struct dialogue dialogue_open(uint32_t n, uint64_t *seed)
 {
 	struct dialogue c = dialogue_new(n, seed);
 
-	dialogue_send(&c, CLIENT, TCP_SYN, 0);
-	dialogue_send(&c, SERVER, TCP_SYN | TCP_ACK, 0);
-	dialogue_send(&c, CLIENT, TCP_ACK, 0);
+	dialogue_connect(&c);
 	return c;
 }
 

@@ -162,6 +162,41 @@ static void closed_connections_keep_no_new_one_out(void **state)
 	assert_true(bed->env.reasons.packets[LB_REASON_FLOW_EVICTED] > 0);
 }
 
+/*
+ * Other servers keep most leases' places in their windows. Long connections have taken the ports whose places are free, so a new
+ * one gets a port whose place is another's. Those would be too few to rest for a minute.
+ */
+static void ports_without_a_place_are_used_again(void **state)
+{
+	enum { CROWD = 40, CROWD_RATE = 540, RATE = 20, FEW_PORTS = 512, HELD = 384 };
+	const uint32_t source_be = htonl(BED_VIP);
+	struct director_server server = bed_server(SERVERS_MAX, LB_FORWARD_FULLNAT, 1);
+	struct director_service crowd = {
+	    .name = BED_PORT + 1, .servers = &servers[1], .server_count = CROWD, .sources_be = &source_be, .source_count = 1};
+
+	(void)state;
+	begin(8192, CROWD);
+	service.servers = &server;
+	service.server_count = 1;
+	apply();
+	assert_true(bed_set(bed, &crowd) > 0);
+	bed->tables.director.director->shared_count = FEW_PORTS;
+	for (uint32_t i = 0, held = 0; i < CROWD_RATE * 200; i++) {
+		struct dialogue c = dialogue_new(clients++, &seed);
+
+		c.tuple.dport++;
+		dialogue_connect(&c);
+		dialogue_close(&c, SERVER);
+		dialogue_pace(CROWD_RATE);
+		if (i < CROWD_RATE * 40 || i % (CROWD_RATE / RATE))
+			continue;
+		c = open_one();
+		if (held++ >= HELD)
+			close_one(&c);
+	}
+	assert_true(reused > 1000);
+}
+
 /* A firewall may refuse a port for half a minute. At the second rate a minute needs all ports, and chance would give it half. */
 static void ports_rest_as_long_as_their_number_allows(void **state)
 {
@@ -253,13 +288,10 @@ static void requests_alone_keep_both_entries(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    CASE(small_table_refuses_and_drops_no_syn),
-	    CASE(resets_and_forged_syns_leave_room_for_time_waits),
-	    CASE(closed_connections_keep_no_new_one_out),
-	    CASE(ports_rest_as_long_as_their_number_allows),
-	    CASE(ports_cannot_be_guessed),
-	    CASE(close_of_an_earlier_release_becomes_a_lease),
-	    CASE(requests_alone_keep_both_entries),
+	    CASE(small_table_refuses_and_drops_no_syn),        CASE(resets_and_forged_syns_leave_room_for_time_waits),
+	    CASE(closed_connections_keep_no_new_one_out),      CASE(ports_without_a_place_are_used_again),
+	    CASE(ports_rest_as_long_as_their_number_allows),   CASE(ports_cannot_be_guessed),
+	    CASE(close_of_an_earlier_release_becomes_a_lease), CASE(requests_alone_keep_both_entries),
 	};
 
 	seed = bed_seed();
