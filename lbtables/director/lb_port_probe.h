@@ -18,7 +18,8 @@
  *
  *   1. while the leases are crowded, with LB_PROBES_IN_WINDOW probes in a window of the ports
  *   2. all ports
- *   3. all ports again. They are *short* now, and only now does an abandoned connection give way
+ *   3. all ports again, unless a takeover has kept it in the node's own share. They are *short* now, and only now does an
+ *      abandoned connection give way
  */
 #include "lbtables/director/lb_lease.h"
 #include "lbtables/director/lb_port_share.h"

@@ -121,6 +121,12 @@ lb_inline bool lb_share_awaits_copies(const struct lb_director *director, uint32
 	return took_over && (uint16_t)(now - took_over) < LB_TICKS_COPY;
 }
 
+/* Do the probes of d's SYN visit each share? */
+lb_inline bool lb_share_reaches_all(const struct lb_director *director, const struct lb_directed *d)
+{
+	return lb_share_count(d->options) == 1 || !lb_share_awaits_copies(director, d->now);
+}
+
 /* The part of a source's ports in which this probe of d's new flow looks. A count of 0 skips the probe. */
 lb_inline struct lb_port_range lb_share_of(struct lb_env *env, const struct lb_director *director, const struct lb_directed *d,
 					   uint32_t probe, struct lb_port_range range)

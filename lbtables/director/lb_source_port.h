@@ -226,14 +226,16 @@ lb_cold int lb_open_repeats(struct lb_env *env, struct lb_directed *d)
 }
 
 /* Goes on to the next probe, or to the next search of lb_port_probe.h. 0: the last one is over. */
-lb_cold int lb_port_next_probe(struct lb_directed *d)
+lb_cold int lb_port_next_probe(struct lb_env *env, struct lb_directed *d)
 {
-	if (!d)
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director)
 		return 0;
 	d->probe++;
 	if (d->probe == LB_PROBES_IN_WINDOW && d->window && lb_probe_uses_leases(d)) {
 		d->window = d->tried = d->probe = 0;
-	} else if (d->probe == LB_PORT_PROBES && d->opening && !d->is_short) {
+	} else if (d->probe == LB_PORT_PROBES && d->opening && !d->is_short && lb_share_reaches_all(director, d)) {
 		d->is_short = true;
 		d->tried = d->lapsed = d->probe = 0;
 	}
@@ -266,7 +268,7 @@ lb_cold int lb_open_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_direct
 		result = has_port ? lb_port_take(env, d) : LB_PROBE_BUSY;
 		if ((d->flow.conn.word & LB_CONN_UDP) && result == LB_PROBE_TAKEN && lb_node_port_gives_back(env, hook, d))
 			result = LB_PROBE_BUSY;
-		if (result < LB_PROBE_BUSY || adopts || !lb_port_next_probe(d))
+		if (result < LB_PROBE_BUSY || adopts || !lb_port_next_probe(env, d))
 			break;
 	}
 	if (lb_probe_uses_leases(d))

@@ -373,6 +373,31 @@ static void narrow_window_hides_no_abandoned_port_of_the_own_share(void **state)
 		dialogue_send(&all[i].dialogue, CLIENT, TCP_ACK, 0);
 }
 
+/* For a moment after a takeover a SYN keeps to the node's own share. The others have free ports, so it waits for those. */
+static void full_share_after_a_takeover_is_no_want_of_ports(void **state)
+{
+	static struct abandoned all[SHARE * 3 / 2];
+	const uint32_t count = sizeof(all) / sizeof(all[0]);
+	struct lb_director *director = bed->tables.director.director;
+	struct dialogue newcomers[NEWCOMERS];
+
+	(void)state;
+	service.options.flags = 2 << LB_POOL_LAST_SHARE_SHIFT;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+	share_few_ports();
+	fall_silent(all, count, 0);
+	director->took_over = (uint16_t)(bed->env.now_ns >> LB_TICK_SHIFT);
+	for (uint32_t i = 0; i < NEWCOMERS; i++) {
+		newcomers[i] = dialogue_new(FEW_PORTS + i, &seed);
+		dialogue_try(&newcomers[i], CLIENT, TCP_SYN, 0);
+	}
+	pass(4);
+	for (uint32_t i = 0; i < NEWCOMERS; i++)
+		assert_true(open_in_window(&newcomers[i], 0, 1));
+	for (uint32_t i = 0; i < count; i++)
+		dialogue_send(&all[i].dialogue, CLIENT, TCP_ACK, 0);
+}
+
 /* Another service has the same server and source, and its clients want their replies. */
 static void datagrams_without_replies_hold_no_port(void **state)
 {
@@ -430,6 +455,7 @@ int main(void)
 	    CASE(connection_outlasts_an_outage_as_its_server_does),
 	    CASE(only_a_want_of_ports_ends_silent_connections),
 	    CASE(narrow_window_hides_no_abandoned_port_of_the_own_share),
+	    CASE(full_share_after_a_takeover_is_no_want_of_ports),
 	    CASE(datagrams_without_replies_hold_no_port),
 	    CASE(datagrams_without_replies_need_no_room),
 	};
