@@ -30,7 +30,7 @@ enum {
 	LB_SCARCITY_LEVELS = 16, /* lb_port_probe.h */
 	LB_LINE_SHIFT = 3,       /* a cache line has 2^3 words */
 	LB_IP_ID_COUNTERS = 64,
-	LB_DOUBTS = 2048,
+	LB_COLLISIONS = 2048,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
 	LB_GUE_LEN = 20 + 8 + 4, /* to an IPv6 server both are LB_IP6_GROWTH longer */
@@ -86,6 +86,13 @@ struct lb_director {
 	uint64_t filter[LB_SERVER_FILTER_WORDS];
 };
 
+/* A server's address and port at which a SYN has met a socket that the node did not know (lb_refusal.h). */
+struct lb_collision {
+	uint32_t tag;         /* of their hash */
+	uint32_t tick;        /* of the last such SYN */
+	uint32_t first_reset; /* its moment; 0: none since the last SYN-ACK */
+};
+
 /* One entry, which stays when the flow table grows. Parts that packets write share no cache line with those that they only read. */
 struct lb_director_state {
 	uint64_t server_addresses[LB_SERVER_FILTER_WORDS]; /* lb_filter.h */
@@ -98,7 +105,7 @@ struct lb_director_state {
 	uint64_t cursors[LB_POOLS_MAX];
 	uint64_t ip_ids[LB_IP_ID_COUNTERS << LB_LINE_SHIFT]; /* lb_datagram.h */
 	struct lb_port_loans loans;
-	uint64_t doubts[LB_DOUBTS]; /* lb_refusal.h */
+	struct lb_collision collisions[LB_COLLISIONS];
 };
 
 /* Where a word lies in an array of count, so that neighbouring ids get different cache lines. */

@@ -8,61 +8,84 @@
  * answers that client's SYN with a bare ACK. The client resets the forged handshake, and repeats its SYN. But one SYN in 67,000
  * lies in the handshake's window, and the server then resets both (RFC 793 section 3.9), just as a closed port would.
  *
- * So each such ACK puts the resets of that address and port in *doubt*, for as long as a server keeps a handshake. The node
- * turns a reset in doubt into the ACK that the other clients get. A closed port sends only resets, so the first of those ends the
- * doubt after a moment, unless another collision renews it. That moment also lets tc arrive at the same edit as XDP.
+ * So the node turns a reset into the ACK that the other clients get, while both of these hold for the server's address and port:
  *
- *   word  63   40 39                 0
- *         | tag  | the end of the doubt |     in moments
+ *   it has shown a collision   by a bare ACK, no longer ago than a server keeps a handshake
+ *   it may still listen        its first reset since its last SYN-ACK is only a moment old
+ *
+ * Old sockets send bare ACKs after their port has closed, so only a SYN-ACK shows that it is open. The moment also lets tc arrive
+ * at the same edit as XDP. CPUs write without a lock, and a lost write only changes which reset is hidden.
  */
 #include "lbtables/director/lb_lease.h"
 #include "lbtables/director/lb_segment.h"
 
 enum {
-	LB_MOMENT_SHIFT = 24, /* 17 ms: longer than a step of the kernel's coarse clock */
-	LB_DOUBT_TAG_SHIFT = 64 - LB_MOMENT_SHIFT,
-	LB_DOUBT_MOMENTS = LB_TICKS_REST << (LB_TICK_SHIFT - LB_MOMENT_SHIFT),
-	LB_DOUBT_LAST_MOMENTS = 2,  /* at least one whole */
+	LB_MOMENT_SHIFT = 24,       /* 17 ms: longer than a step of the kernel's coarse clock */
+	LB_REFUSAL_MOMENTS = 2,     /* at least one whole */
 	LB_REFUSAL_SHIFT = 1 << 30, /* of the acknowledged number, which no client accepts then */
 };
 
-/* Returns the word for the sender of d->flow's reply, or NULL. *now: what it would hold if the doubt ended in this moment. */
-lb_inline uint64_t *lb_refusal_doubt_of(struct lb_env *env, const struct lb_directed *d, uint64_t *now)
+/* The place for the sender of d->flow's reply, or NULL. It may be another sender's, with another tag than *tag. */
+lb_inline struct lb_collision *lb_collision_of(struct lb_env *env, const struct lb_directed *d, uint32_t *tag)
 {
-	const struct lb_director *director = lb_env_director(env);
-	struct lb_director_state *state = lb_env_state(env);
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+	struct lb_director_state *state = director ? lb_env_state(env) : (struct lb_director_state *)0;
 	uint64_t hash;
 
 	if (!director || !state || !lb_conn_is_masqueraded(&d->flow.conn))
-		return (uint64_t *)0;
+		return (struct lb_collision *)0;
 	hash = lb_flow_hash_words(director->secret, (uint32_t)d->flow.conn.addrs, (uint16_t)d->flow.conn.ports);
-	*now = hash >> LB_DOUBT_TAG_SHIFT << LB_DOUBT_TAG_SHIFT | lb_env_now_ns(env) >> LB_MOMENT_SHIFT;
-	return &state->doubts[hash % LB_DOUBTS];
+	*tag = (uint32_t)(hash >> 32);
+	return &state->collisions[hash % LB_COLLISIONS];
 }
 
-/* For a server's bare ACK of a SYN, in d->segment. A TIME-WAIT sends that too, even after its port has closed. */
+lb_inline bool lb_collision_is_recent(const struct lb_collision *c, uint32_t tag, uint32_t now)
+{
+	return lb_read_once32(&c->tag) == tag && (int32_t)(now - lb_read_once32(&c->tick)) < LB_TICKS_REST;
+}
+
+/* For a server's bare ACK of a SYN, in d->segment. That of a known TIME-WAIT is no collision. */
 lb_cold int lb_refusal_note_collision(struct lb_env *env, struct lb_directed *d)
 {
-	uint64_t now = 0, *doubt;
+	uint32_t tag = 0;
+	struct lb_collision *c = lb_collision_of(env, d, &tag);
 
-	if (!env || !d || lb_lease_has_sent(env, d))
+	if (!c || lb_lease_has_sent(env, d))
 		return 0;
-	doubt = lb_refusal_doubt_of(env, d, &now);
-	if (doubt && lb_read_once(doubt) != now + LB_DOUBT_MOMENTS)
-		lb_write_once(doubt, now + LB_DOUBT_MOMENTS);
+	if (!lb_collision_is_recent(c, tag, d->now)) {
+		lb_write_once32(&c->tag, tag);
+		lb_write_once32(&c->first_reset, 0);
+	}
+	if (lb_read_once32(&c->tick) != d->now)
+		lb_write_once32(&c->tick, d->now);
 	return 0;
 }
 
-/* For a server's reset of a SYN, in d->segment. 1: it is in doubt, and has become a bare ACK. */
+/* For a server's SYN-ACK. */
+lb_cold int lb_refusal_note_listener(struct lb_env *env, const struct lb_directed *d)
+{
+	uint32_t tag = 0;
+	struct lb_collision *c = lb_collision_of(env, d, &tag);
+
+	if (c && lb_read_once32(&c->first_reset) && lb_read_once32(&c->tag) == tag)
+		lb_write_once32(&c->first_reset, 0);
+	return 0;
+}
+
+/* For a server's reset of a SYN, in d->segment. 1: it may be a collision's, and has become a bare ACK. */
 lb_cold int lb_refusal_hide(struct lb_env *env, struct lb_directed *d)
 {
-	uint64_t now = 0, *doubt = env && d ? lb_refusal_doubt_of(env, d, &now) : (uint64_t *)0;
-	const uint64_t word = doubt ? lb_read_once(doubt) : 0;
+	uint32_t tag = 0, moment, first_reset;
+	struct lb_collision *c = lb_collision_of(env, d, &tag);
 
-	if (!doubt || (word ^ now) >> LB_DOUBT_TAG_SHIFT || word <= now || d->segment.fragment)
+	if (!c || !lb_collision_is_recent(c, tag, d->now) || d->segment.fragment)
 		return 0;
-	if (word > now + LB_DOUBT_LAST_MOMENTS)
-		__sync_val_compare_and_swap(doubt, word, now + LB_DOUBT_LAST_MOMENTS);
+	moment = (uint32_t)(lb_env_now_ns(env) >> LB_MOMENT_SHIFT);
+	first_reset = lb_read_once32(&c->first_reset);
+	if (!first_reset)
+		lb_write_once32(&c->first_reset, moment);
+	else if ((int32_t)(moment - first_reset) >= LB_REFUSAL_MOMENTS)
+		return 0;
 	d->segment.tcp[LB_TCP_FLAGS] = LB_TCP_ACK;
 	lb_segment_put(&d->segment, LB_TCP_ACK_SEQ, d->segment.numbers.ack + LB_REFUSAL_SHIFT);
 	return 1;

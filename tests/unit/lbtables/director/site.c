@@ -65,6 +65,7 @@ struct site {
 	size_t event_count, event_room;
 	uint64_t order;
 	bool is_closed;
+	uint32_t window; /* 0 until a SYN has met a handshake: the node would miss that one, which a wide window makes likely */
 };
 
 static uint32_t below(struct site *s, uint32_t bound)
@@ -309,13 +310,14 @@ static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 		return;
 	}
 	/* The latter is tcp_check_req of Linux. */
-	if (s->is_closed || (k->state == SYN_RECEIVED && in->seq - k->expected < s->options.window)) {
+	if (s->is_closed || (k->state == SYN_RECEIVED && in->seq - k->expected < s->window)) {
 		s->figures.collided += in->connection != FORGED;
 		*k = (struct socket){tuple_reverse(in->tuple), CLOSED, in->connection, .expected = in->seq + 1, .is_server = true};
 		send_segment(s, k, 0, TCP_RST | TCP_ACK, 0);
 		return;
 	}
 	if (k->state == SYN_RECEIVED && s->options.backlog) {
+		s->window = s->options.window;
 		send_segment(s, k, k->next, TCP_ACK, 0);
 		return;
 	}
@@ -467,6 +469,17 @@ static void run_until(struct site *s, uint64_t end_ns)
 	}
 }
 
+static void leave_time_waits(struct site *s)
+{
+	for (struct socket *k = s->server; s->options.leftovers && k < s->server + (1 << 16); k++) {
+		const struct tuple tuple = {BED_SERVER(1), BED_NODE, BED_TARGET, (uint16_t)(k - s->server)};
+
+		if (below(s, 1000) < s->options.leftovers)
+			*k = (struct socket){tuple, TIME_WAIT, .next = below(s, UINT32_MAX), .expected = below(s, UINT32_MAX),
+					     .due_ns = now(s) + 60 * BED_SECOND};
+	}
+}
+
 struct site_figures site_run(struct bed *b, const struct site_options *options)
 {
 	const struct director_server server = bed_server(1, LB_FORWARD_FULLNAT, 1);
@@ -485,6 +498,7 @@ struct site_figures site_run(struct bed *b, const struct site_options *options)
 	BED_CHECK(s->connections && s->by_port);
 	if (options->ports)
 		b->tables.director.director->shared_count = (uint16_t)options->ports;
+	leave_time_waits(s);
 	for (uint32_t id = 1; id <= options->connections; id++) {
 		const uint64_t at_ns = begin_ns + id * BED_SECOND / options->rate;
 

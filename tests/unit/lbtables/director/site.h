@@ -19,9 +19,10 @@ struct site_options {
 	uint32_t flood_rate; /* forged SYNs a second */
 	bool freebsd;        /* its TIME-WAIT ignores timestamps and resets, and refuses in silence */
 	bool backlog;        /* the server keeps forged handshakes and sends no cookies */
-	uint32_t window;     /* of a handshake that it keeps: it resets another SYN whose number lies within */
+	uint32_t window;     /* of a handshake that it keeps: it resets another SYN whose number lies within, but for the first */
 	bool is_closed;      /* the server refuses each SYN, */
 	uint32_t accepted;   /* once so many connections have begun */
+	uint32_t leftovers;  /* per thousand ports: the server has a TIME-WAIT that the node does not know */
 	struct director_options service;
 };
 

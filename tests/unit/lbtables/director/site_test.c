@@ -164,25 +164,32 @@ static void closed_port_refuses_at_once_in_a_flood(void **state)
 	}
 }
 
-/* It leaves TIME-WAITs on most ports, or collisions of a flood that goes on. Only the clients of the first 50 ms may wait. */
+/*
+ * It leaves TIME-WAITs that the node knows or does not know, or the collisions of a flood that goes on. After an unknown socket has
+ * answered, the clients of the first 50 ms may wait.
+ */
 static void server_that_stops_refuses_at_once(void **state)
 {
-	(void)state;
-	for (uint32_t i = 0; i < 4; i++) {
-		const uint32_t rate = i & 1 ? 500 : 10000;
-		const struct site_options o = {.rate = rate,
-					       .clients = 50,
-					       .delay_ms = 2,
-					       .flood_rate = i & 1 ? 20000 : 0,
-					       .backlog = true,
-					       .is_closed = true,
-					       .accepted = 4 * rate,
-					       .service.flags = i & 2 ? LB_POOL_PROXY : 0};
-		const struct site_figures f = run(o, GROUPS, seconds + 4);
+	static const struct site_options sites[] = {{.rate = 10000},
+						    {.rate = 500, .flood_rate = 20000},
+						    {.rate = 500, .leftovers = 500},
+						    {.rate = 5000, .leftovers = 1000},
+						    {.rate = 500, .leftovers = 1000, .flood_rate = 2000}};
 
+	(void)state;
+	for (size_t i = 0; i < 2 * sizeof(sites) / sizeof(sites[0]); i++) {
+		struct site_options o = sites[i / 2];
+		struct site_figures f;
+
+		o.clients = 50;
+		o.delay_ms = 2;
+		o.backlog = o.is_closed = true;
+		o.accepted = 4 * o.rate;
+		o.service.flags = i % 2 ? LB_POOL_PROXY : 0;
+		f = run(o, GROUPS, seconds + 4);
 		assert_int_equal(f.turned_away, f.failed);
-		assert_in_range(f.completed, o.accepted - rate / 20, o.accepted);
-		assert_in_range(f.late, 0, o.flood_rate ? rate / 20 : 0);
+		assert_in_range(f.completed, o.accepted - o.rate / 20, o.accepted);
+		assert_in_range(f.late, 0, o.flood_rate || o.leftovers ? o.rate / 20 : 0);
 	}
 }
 

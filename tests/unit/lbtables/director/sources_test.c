@@ -146,7 +146,7 @@ static void collision_puts_resets_in_doubt_for_a_minute(void **state)
 	assert_true(is_refused(begin(5)));
 }
 
-static void closed_port_refuses_the_repeated_syn(void **state)
+static void closed_port_refuses_until_it_listens_again(void **state)
 {
 	(void)state;
 	serve_ports("1", 100);
@@ -154,7 +154,10 @@ static void closed_port_refuses_the_repeated_syn(void **state)
 	assert_false(is_refused(begin(2)));
 	bed->env.now_ns += BED_SECOND / 25;
 	assert_true(is_refused(begin(2)));
-	assert_true(is_refused(begin(3)));
+	collide(3); /* with a connection that has outlived its listener */
+	assert_true(is_refused(begin(4)));
+	establish(client(5));
+	assert_false(is_refused(begin(6)));
 }
 
 /* It answers so after the server's program has ended. */
@@ -309,7 +312,7 @@ int main(void)
 	    CASE(port_is_free_when_both_fins_are_acknowledged),
 	    CASE(repeated_syn_leaves_a_reused_port),
 	    CASE(collision_puts_resets_in_doubt_for_a_minute),
-	    CASE(closed_port_refuses_the_repeated_syn),
+	    CASE(closed_port_refuses_until_it_listens_again),
 	    CASE(time_wait_puts_no_reset_in_doubt),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
