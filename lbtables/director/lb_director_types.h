@@ -30,7 +30,7 @@ enum {
 	LB_SCARCITY_LEVELS = 16, /* lb_port_probe.h */
 	LB_LINE_SHIFT = 3,       /* a cache line has 2^3 words */
 	LB_IP_ID_COUNTERS = 64,
-	LB_COLLISIONS = 2048,
+	LB_COLLISIONS = 1024,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
 	LB_GUE_LEN = 20 + 8 + 4, /* to an IPv6 server both are LB_IP6_GROWTH longer */
@@ -88,9 +88,10 @@ struct lb_director {
 
 /* A server's address and port at which a SYN has met a socket that the node did not know (lb_refusal.h). */
 struct lb_collision {
-	uint32_t tag;         /* of their hash */
-	uint32_t tick;        /* of the last such SYN */
-	uint32_t first_reset; /* its moment; 0: none since the last SYN-ACK */
+	uint32_t tag;    /* of their hash */
+	uint32_t tick;   /* of the last such SYN */
+	uint32_t owed;   /* collisions, until the node hides another reset */
+	uint32_t hidden; /* lb_refusal_name of the last one */
 };
 
 /* One entry, which stays when the flow table grows. Parts that packets write share no cache line with those that they only read. */

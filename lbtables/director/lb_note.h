@@ -8,7 +8,6 @@
  * answer will write the other. It writes both once in LB_TICKS_LAG ticks, so the reply's entry lives that much longer.
  */
 #include "lbtables/director/lb_close.h"
-#include "lbtables/director/lb_refusal.h"
 
 /* The state that a TCP segment adds to a flow in this state; word 0: to a new flow. */
 lb_inline uint32_t lb_direct_state(uint32_t tcp_flags, uint64_t word)
@@ -101,12 +100,6 @@ lb_inline int lb_note_orphan(struct lb_env *env, struct lb_directed *d)
 	return (word & (LB_CONN_UDP | LB_CONN_ESTABLISHED | LB_CONN_LOCAL)) && lb_conn_touch(env, &d->flow, d->now, d->state);
 }
 
-/* Is it a server's first answer to a SYN, and no reset? */
-lb_inline bool lb_note_is_accepted(uint64_t word, uint32_t state)
-{
-	return (state & ~word & (LB_CONN_ANSWERED | LB_CONN_ABORTED)) == LB_CONN_ANSWERED && !(word & LB_CONN_UDP);
-}
-
 /* Notes a packet of d->flow, with d->now and d->state. shown: LB_NOTE_*. 0: the flow has ended. */
 lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d, uint32_t shown)
 {
@@ -116,8 +109,6 @@ lb_cold int lb_direct_note(struct lb_env *env, struct lb_directed *d, uint32_t s
 	if (!director)
 		return 0;
 	word = d->flow.conn.word;
-	if (lb_note_is_accepted(word, d->state))
-		lb_refusal_note_listener(env, d);
 	if (!(word & LB_CONN_ONE_WAY)) {
 		lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
 		if (!lb_conn_at_home(env, director, &d->other) && !lb_conn_find_by_tag(env, &d->other))

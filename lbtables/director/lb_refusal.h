@@ -8,21 +8,19 @@
  * answers that client's SYN with a bare ACK. The client resets the forged handshake, and repeats its SYN. But one SYN in 67,000
  * lies in the handshake's window, and the server then resets both (RFC 793 section 3.9), just as a closed port would.
  *
- * So the node turns a reset into the ACK that the other clients get, while both of these hold for the server's address and port:
+ * So the node turns a reset into the ACK that the other clients get, if its server's address and port has shown a collision no
+ * longer ago than a server keeps a handshake. That proves little: old sockets answer so after their port has closed, and a server
+ * may shed load by resets. But those send many resets, and collisions cause few. So the node hides one, and then no other until
+ * it has seen LB_COLLISIONS_A_RESET more collisions.
  *
- *   it has shown a collision   by a bare ACK, no longer ago than a server keeps a handshake
- *   it may still listen        its first reset since its last SYN-ACK is only a moment old
- *
- * Old sockets send bare ACKs after their port has closed, so only a SYN-ACK shows that it is open. The moment also lets tc arrive
- * at the same edit as XDP. CPUs write without a lock, and a lost write only changes which reset is hidden.
+ * CPUs write without a lock, and a lost write only changes which reset is hidden.
  */
 #include "lbtables/director/lb_lease.h"
 #include "lbtables/director/lb_segment.h"
 
 enum {
-	LB_MOMENT_SHIFT = 24,       /* 17 ms: longer than a step of the kernel's coarse clock */
-	LB_REFUSAL_MOMENTS = 2,     /* at least one whole */
-	LB_REFUSAL_SHIFT = 1 << 30, /* of the acknowledged number, which no client accepts then */
+	LB_COLLISIONS_A_RESET = 256, /* about the root of 67,000, so that both kinds of error are as rare */
+	LB_REFUSAL_SHIFT = 1 << 30,  /* of the acknowledged number, which no client accepts then */
 };
 
 /* The place for the sender of d->flow's reply, or NULL. It may be another sender's, with another tag than *tag. */
@@ -47,45 +45,43 @@ lb_inline bool lb_collision_is_recent(const struct lb_collision *c, uint32_t tag
 /* For a server's bare ACK of a SYN, in d->segment. That of a known TIME-WAIT is no collision. */
 lb_cold int lb_refusal_note_collision(struct lb_env *env, struct lb_directed *d)
 {
-	uint32_t tag = 0;
+	uint32_t tag = 0, owed;
 	struct lb_collision *c = lb_collision_of(env, d, &tag);
 
 	if (!c || lb_lease_has_sent(env, d))
 		return 0;
+	owed = lb_read_once32(&c->owed);
 	if (!lb_collision_is_recent(c, tag, d->now)) {
 		lb_write_once32(&c->tag, tag);
-		lb_write_once32(&c->first_reset, 0);
+		lb_write_once32(&c->owed, 0);
+	} else if (owed) {
+		lb_write_once32(&c->owed, owed - 1);
 	}
 	if (lb_read_once32(&c->tick) != d->now)
 		lb_write_once32(&c->tick, d->now);
 	return 0;
 }
 
-/* For a server's SYN-ACK. */
-lb_cold int lb_refusal_note_listener(struct lb_env *env, const struct lb_directed *d)
+/* It is the same at tc as in XDP, for a hidden reset changes no entry. The client's repeated SYN does. */
+lb_inline uint32_t lb_refusal_name(const struct lb_directed *d)
 {
-	uint32_t tag = 0;
-	struct lb_collision *c = lb_collision_of(env, d, &tag);
+	const uint64_t word = d->flow.conn.word;
 
-	if (c && lb_read_once32(&c->first_reset) && lb_read_once32(&c->tag) == tag)
-		lb_write_once32(&c->first_reset, 0);
-	return 0;
+	return (d->segment.numbers.ack + d->flow.conn.ports) ^ (uint32_t)word ^ (uint32_t)(word >> 32);
 }
 
 /* For a server's reset of a SYN, in d->segment. 1: it may be a collision's, and has become a bare ACK. */
 lb_cold int lb_refusal_hide(struct lb_env *env, struct lb_directed *d)
 {
-	uint32_t tag = 0, moment, first_reset;
+	uint32_t tag = 0;
 	struct lb_collision *c = lb_collision_of(env, d, &tag);
 
 	if (!c || !lb_collision_is_recent(c, tag, d->now) || d->segment.fragment)
 		return 0;
-	moment = (uint32_t)(lb_env_now_ns(env) >> LB_MOMENT_SHIFT);
-	first_reset = lb_read_once32(&c->first_reset);
-	if (!first_reset)
-		lb_write_once32(&c->first_reset, moment);
-	else if ((int32_t)(moment - first_reset) >= LB_REFUSAL_MOMENTS)
+	if (lb_read_once32(&c->owed) && lb_read_once32(&c->hidden) != lb_refusal_name(d))
 		return 0;
+	lb_write_once32(&c->owed, LB_COLLISIONS_A_RESET);
+	lb_write_once32(&c->hidden, lb_refusal_name(d));
 	d->segment.tcp[LB_TCP_FLAGS] = LB_TCP_ACK;
 	lb_segment_put(&d->segment, LB_TCP_ACK_SEQ, d->segment.numbers.ack + LB_REFUSAL_SHIFT);
 	return 1;

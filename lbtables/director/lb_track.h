@@ -4,6 +4,7 @@
 /* Follows a flow that has been found: its state, and the numbers of its handshake and its close. */
 #include "lbtables/director/lb_note.h"
 #include "lbtables/director/lb_open.h"
+#include "lbtables/director/lb_refusal.h"
 #include "lbtables/packet/lb_packet6.h"
 
 /* Is it a segment of a close that the port's lease follows? */

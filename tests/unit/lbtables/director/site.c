@@ -12,6 +12,7 @@ enum {
 	DATA = 8, /* bytes that each side sends */
 	HEADER = 28,
 	CLIENT_PORTS = 64000,
+	COLLISIONS_APART = 300,
 	FORGED = 0, /* the connection of a flood's segments */
 };
 
@@ -65,7 +66,7 @@ struct site {
 	size_t event_count, event_room;
 	uint64_t order;
 	bool is_closed;
-	uint32_t window; /* 0 until a SYN has met a handshake: the node would miss that one, which a wide window makes likely */
+	uint32_t collisions; /* since the last one that caused a reset */
 };
 
 static uint32_t below(struct site *s, uint32_t bound)
@@ -297,10 +298,38 @@ static bool time_wait_accepts(const struct site *s, const struct socket *k, cons
 	return is_before(k->expected, syn->seq) || (compares && is_before(k->recent, syn->stamp));
 }
 
+/*
+ * tcp_check_req of Linux. With its window, resets lie 67,000 collisions apart on average. A wide one must not crowd them, nor spend
+ * them on forged SYNs.
+ */
+static bool resets_handshake(struct site *s, const struct socket *k, const struct segment *syn)
+{
+	if (k->state != SYN_RECEIVED || syn->connection == FORGED || s->collisions < COLLISIONS_APART)
+		return false;
+	if (syn->seq - k->expected >= s->options.window)
+		return false;
+	s->collisions = 0;
+	return true;
+}
+
+/* A server that sheds load does so before it looks at its sockets. */
+static bool sheds(struct site *s)
+{
+	return s->options.shed && below(s, 1000) < s->options.shed;
+}
+
 static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 {
 	const uint32_t first = below(s, UINT32_MAX);
 
+	if (sheds(s)) {
+		const struct socket firewall = {tuple_reverse(in->tuple), .connection = in->connection, .expected = in->seq + 1,
+						.is_server = true};
+
+		s->figures.shed += in->connection != FORGED;
+		send_segment(s, &firewall, 0, TCP_RST | TCP_ACK, 0);
+		return;
+	}
 	if (s->is_closed && (k->state == OPEN || k->state == TIME_WAIT)) {
 		send_segment(s, k, k->next, TCP_ACK, 0);
 		return;
@@ -309,15 +338,14 @@ static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 		transmit(s, k, k->first);
 		return;
 	}
-	/* The latter is tcp_check_req of Linux. */
-	if (s->is_closed || (k->state == SYN_RECEIVED && in->seq - k->expected < s->window)) {
+	if (s->is_closed || resets_handshake(s, k, in)) {
 		s->figures.collided += in->connection != FORGED;
 		*k = (struct socket){tuple_reverse(in->tuple), CLOSED, in->connection, .expected = in->seq + 1, .is_server = true};
 		send_segment(s, k, 0, TCP_RST | TCP_ACK, 0);
 		return;
 	}
 	if (k->state == SYN_RECEIVED && s->options.backlog) {
-		s->window = s->options.window;
+		s->collisions++;
 		send_segment(s, k, k->next, TCP_ACK, 0);
 		return;
 	}

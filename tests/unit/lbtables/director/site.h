@@ -19,9 +19,10 @@ struct site_options {
 	uint32_t flood_rate; /* forged SYNs a second */
 	bool freebsd;        /* its TIME-WAIT ignores timestamps and resets, and refuses in silence */
 	bool backlog;        /* the server keeps forged handshakes and sends no cookies */
-	uint32_t window;     /* of a handshake that it keeps: it resets another SYN whose number lies within, but for the first */
+	uint32_t window;     /* of a handshake that it keeps: it resets another SYN whose number lies within */
 	bool is_closed;      /* the server refuses each SYN, */
 	uint32_t accepted;   /* once so many connections have begun */
+	uint32_t shed;       /* per thousand SYNs: the server's firewall resets them */
 	uint32_t leftovers;  /* per thousand ports: the server has a TIME-WAIT that the node does not know */
 	struct director_options service;
 };
@@ -31,6 +32,7 @@ struct site_figures {
 	uint32_t late;              /* handshakes that needed a repeated SYN */
 	uint32_t refused;           /* SYNs, by the server's TIME-WAIT */
 	uint32_t collided;          /* real SYNs that the server has reset, for they lay in another handshake's window */
+	uint32_t shed;              /* real SYNs that its firewall has reset */
 	uint32_t turned_away;       /* clients whose SYN has got a reset */
 	uint32_t dropped;           /* real SYNs, by the director */
 	uint32_t reused;            /* SYNs that ended a TIME-WAIT */

@@ -119,7 +119,7 @@ static void flood_that_fits_the_servers_backlog(void **state)
 	}
 }
 
-/* With Linux's window one SYN in 67,000 is reset; here it is one in 16. The small table evicts handshakes before ports run out. */
+/* The window is far wider than Linux's. The small table evicts handshakes before ports run out. */
 static void forged_handshakes_refuse_no_client(void **state)
 {
 	static const struct {
@@ -135,7 +135,7 @@ static void forged_handshakes_refuse_no_client(void **state)
 					       .delay_ms = 2,
 					       .flood_rate = 20000,
 					       .backlog = true,
-					       .window = 1U << 28,
+					       .window = 1U << 31,
 					       .loss = nodes[i].loss,
 					       .service.flags = nodes[i].flags};
 		const struct site_figures f = run(o, nodes[i].groups, seconds + 4);
@@ -165,8 +165,8 @@ static void closed_port_refuses_at_once_in_a_flood(void **state)
 }
 
 /*
- * It leaves TIME-WAITs that the node knows or does not know, or the collisions of a flood that goes on. After an unknown socket has
- * answered, the clients of the first 50 ms may wait.
+ * It leaves TIME-WAITs that the node knows or does not know, or the collisions of a flood that goes on.
+ * The node hides one reset for 256 collisions, and that client may wait.
  */
 static void server_that_stops_refuses_at_once(void **state)
 {
@@ -189,7 +189,21 @@ static void server_that_stops_refuses_at_once(void **state)
 		f = run(o, GROUPS, seconds + 4);
 		assert_int_equal(f.turned_away, f.failed);
 		assert_in_range(f.completed, o.accepted - o.rate / 20, o.accepted);
-		assert_in_range(f.late, 0, o.flood_rate || o.leftovers ? o.rate / 20 : 0);
+		assert_in_range(f.late, 0, o.flood_rate || o.leftovers ? 2 + seconds * (o.rate + o.flood_rate) / 256 : 0);
+	}
+}
+
+/* A hidden reset brings the server another SYN. */
+static void server_that_sheds_load_is_rid_of_it(void **state)
+{
+	(void)state;
+	for (uint32_t shed = 100; shed < 1000; shed += 400) {
+		const struct site_options o = {
+		    .rate = 2000, .clients = 50, .delay_ms = 2, .backlog = true, .leftovers = 1000, .shed = shed};
+		const struct site_figures f = run(o, GROUPS, seconds + 2);
+
+		assert_int_equal(f.turned_away, f.failed);
+		assert_in_range(f.shed - f.turned_away, 1, 2 + (f.completed + f.failed) / 256);
 	}
 }
 
@@ -296,6 +310,7 @@ int main(void)
 	    cmocka_unit_test(forged_handshakes_refuse_no_client),
 	    cmocka_unit_test(closed_port_refuses_at_once_in_a_flood),
 	    cmocka_unit_test(server_that_stops_refuses_at_once),
+	    cmocka_unit_test(server_that_sheds_load_is_rid_of_it),
 	    CASE(udp_replies_reach_their_own_client),
 	    CASE(dns_frees_a_port_with_its_last_reply),
 	};

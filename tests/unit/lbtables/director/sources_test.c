@@ -146,18 +146,25 @@ static void collision_puts_resets_in_doubt_for_a_minute(void **state)
 	assert_true(is_refused(begin(5)));
 }
 
-static void closed_port_refuses_until_it_listens_again(void **state)
+static void one_reset_is_hidden_for_256_collisions(void **state)
 {
+	uint32_t n = 0;
+
 	(void)state;
-	serve_ports("1", 100);
-	collide(1);
-	assert_false(is_refused(begin(2)));
-	bed->env.now_ns += BED_SECOND / 25;
-	assert_true(is_refused(begin(2)));
-	collide(3); /* with a connection that has outlived its listener */
-	assert_true(is_refused(begin(4)));
-	establish(client(5));
-	assert_false(is_refused(begin(6)));
+	serve_ports("1", 30000);
+	collide(n++);
+	for (uint32_t round = 0; round < 3; round++) {
+		const uint32_t unlucky = n++;
+		const struct tuple back = begin(unlucky);
+
+		assert_false(is_refused(back));
+		send_tcp(client(unlucky), TCP_RST, 2 * FIRST + 1 + (1 << 30), 0, 0);
+		assert_true(tuple_equals(begin(unlucky), back));
+		for (uint32_t i = 0; i < 256; i++) {
+			assert_true(is_refused(i ? begin(n++) : back));
+			collide(n++);
+		}
+	}
 }
 
 /* It answers so after the server's program has ended. */
@@ -312,7 +319,7 @@ int main(void)
 	    CASE(port_is_free_when_both_fins_are_acknowledged),
 	    CASE(repeated_syn_leaves_a_reused_port),
 	    CASE(collision_puts_resets_in_doubt_for_a_minute),
-	    CASE(closed_port_refuses_until_it_listens_again),
+	    CASE(one_reset_is_hidden_for_256_collisions),
 	    CASE(time_wait_puts_no_reset_in_doubt),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
