@@ -9,8 +9,8 @@
  * one read. No lease with a close gives way before it has expired, LB_TICKS_REST after its last change.
  *
  * If another lease has the place, the connection's reply's entry stays for that time (lb_conn_rests_port), so that no SYN overlooks
- * the TIME-WAIT. Its numbers go to one of a few *spare* places. Only a SYN that has searched for long and meets that entry
- * looks there.
+ * the TIME-WAIT. Its numbers go to one of a few *spare* places. A SYN that has searched for long and meets that entry looks
+ * there. So do a repeated SYN and a bare ACK, if the port has no lease in its own place.
  *
  *   a SYN takes the port --> TAKEN --> each FIN: its end --> each FIN is acknowledged --> no longer TAKEN: any SYN that it accepts
  *
