@@ -90,6 +90,7 @@ struct lb_director {
 struct lb_collision {
 	uint32_t tag;    /* of their hash */
 	uint32_t tick;   /* of the last such SYN */
+	uint32_t client; /* lb_collision_client of that SYN */
 	uint32_t owed;   /* collisions, until the node hides another reset */
 	uint32_t hidden; /* lb_refusal_name of the last one */
 };

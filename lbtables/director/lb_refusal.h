@@ -13,6 +13,9 @@
  * may shed load by resets. But those send many resets, and collisions cause few. So the node hides one, and then no other until
  * it has seen LB_COLLISIONS_A_RESET more collisions.
  *
+ * Linux repeats its first SYN at once after such an ACK, but a later one only after its backoff. So lb_refusal_is_in_doubt asks for
+ * more before it makes that client wait.
+ *
  * CPUs write without a lock, and a lost write only changes which reset is hidden.
  */
 #include "lbtables/director/lb_lease.h"
@@ -37,9 +40,15 @@ lb_inline struct lb_collision *lb_collision_of(struct lb_env *env, const struct 
 	return &state->collisions[hash % LB_COLLISIONS];
 }
 
-lb_inline bool lb_collision_is_recent(const struct lb_collision *c, uint32_t tag, uint32_t now)
+lb_inline int32_t lb_collision_age(const struct lb_collision *c, uint32_t now)
 {
-	return lb_read_once32(&c->tag) == tag && (int32_t)(now - lb_read_once32(&c->tick)) < LB_TICKS_REST;
+	return (int32_t)(now - lb_read_once32(&c->tick));
+}
+
+/* The address and port of the client, folded, from the entry for replies. */
+lb_inline uint32_t lb_collision_client(const struct lb_conn *reply)
+{
+	return (uint32_t)(reply->to_addrs >> 32) ^ reply->to_ports;
 }
 
 /* For a server's bare ACK of a SYN, in d->segment. That of a known TIME-WAIT is no collision. */
@@ -51,14 +60,11 @@ lb_cold int lb_refusal_note_collision(struct lb_env *env, struct lb_directed *d)
 	if (!c || lb_lease_has_sent(env, d))
 		return 0;
 	owed = lb_read_once32(&c->owed);
-	if (!lb_collision_is_recent(c, tag, d->now)) {
-		lb_write_once32(&c->tag, tag);
-		lb_write_once32(&c->owed, 0);
-	} else if (owed) {
-		lb_write_once32(&c->owed, owed - 1);
-	}
-	if (lb_read_once32(&c->tick) != d->now)
-		lb_write_once32(&c->tick, d->now);
+	if (owed) /* senders that share the place share this count */
+		lb_write_once32(&c->owed, lb_collision_age(c, d->now) < LB_TICKS_REST ? owed - 1 : 0);
+	lb_write_once32(&c->tag, tag);
+	lb_write_once32(&c->tick, d->now);
+	lb_write_once32(&c->client, lb_collision_client(&d->flow.conn));
 	return 0;
 }
 
@@ -70,13 +76,26 @@ lb_inline uint32_t lb_refusal_name(const struct lb_directed *d)
 	return (d->segment.numbers.ack + d->flow.conn.ports) ^ (uint32_t)word ^ (uint32_t)(word >> 32);
 }
 
+/* May a collision have caused this reset? */
+lb_inline bool lb_refusal_is_in_doubt(const struct lb_collision *c, const struct lb_directed *d)
+{
+	const int32_t age = lb_collision_age(c, d->now);
+
+	/* The first SYN, perhaps after a forged handshake's SYN-ACK. */
+	if (d->flow.conn.word & (LB_CONN_AWAITED | LB_CONN_ANSWERED))
+		return age < LB_TICKS_REST;
+	if (lb_read_once32(&c->client) == lb_collision_client(&d->flow.conn)) /* its first SYN lay outside the window */
+		return false;
+	return age < LB_TICKS_SETTLED;
+}
+
 /* For a server's reset of a SYN, in d->segment. 1: it may be a collision's, and has become a bare ACK. */
 lb_cold int lb_refusal_hide(struct lb_env *env, struct lb_directed *d)
 {
 	uint32_t tag = 0;
 	struct lb_collision *c = lb_collision_of(env, d, &tag);
 
-	if (!c || !lb_collision_is_recent(c, tag, d->now) || d->segment.fragment)
+	if (!c || lb_read_once32(&c->tag) != tag || !lb_refusal_is_in_doubt(c, d) || d->segment.fragment)
 		return 0;
 	if (lb_read_once32(&c->owed) && lb_read_once32(&c->hidden) != lb_refusal_name(d))
 		return 0;

@@ -167,6 +167,41 @@ static void one_reset_is_hidden_for_256_collisions(void **state)
 	}
 }
 
+static void client_that_has_collided_is_refused_at_once(void **state)
+{
+	(void)state;
+	serve_ports("1", 100);
+	collide(1);
+	send_tcp(client(1), TCP_RST, FIRST - 1000, 0, 0);
+	assert_true(is_refused(begin(1)));
+	assert_false(is_refused(begin(2)));
+}
+
+static void repeated_syn_is_in_doubt_only_while_others_collide(void **state)
+{
+	(void)state;
+	serve_ports("1", 100);
+	collide(1);
+	begin(2);
+	begin(3);
+	pass(3);
+	assert_true(is_refused(begin(2)));
+	collide(4);
+	assert_false(is_refused(begin(3)));
+}
+
+static void other_port_in_the_place_keeps_its_count(void **state)
+{
+	(void)state;
+	serve_ports("1", 100);
+	collide(1);
+	assert_false(is_refused(begin(2)));
+	for (uint32_t i = 0; i < LB_COLLISIONS; i++)
+		bed->tables.director.state->collisions[i].tag ^= 1;
+	collide(3);
+	assert_true(is_refused(begin(4)));
+}
+
 /* It answers so after the server's program has ended. */
 static void time_wait_puts_no_reset_in_doubt(void **state)
 {
@@ -320,6 +355,9 @@ int main(void)
 	    CASE(repeated_syn_leaves_a_reused_port),
 	    CASE(collision_puts_resets_in_doubt_for_a_minute),
 	    CASE(one_reset_is_hidden_for_256_collisions),
+	    CASE(client_that_has_collided_is_refused_at_once),
+	    CASE(repeated_syn_is_in_doubt_only_while_others_collide),
+	    CASE(other_port_in_the_place_keeps_its_count),
 	    CASE(time_wait_puts_no_reset_in_doubt),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
