@@ -73,6 +73,8 @@ static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint
 	if (!note->is_shared)
 		return urgency_of_new(conn->word, lb_conn_idle(conn->word, now), was_met || occasion == COPIES_LAST,
 				      note->tick != seen.tick);
+	if (occasion == COPIES_ROUTINE && awaits_last_copies(c, conn->word) && notes_is_imported(c, index))
+		return NOT_DUE; /* its packets may be a later connection's */
 	if (note->state != seen.state || has_news_of_client(c, note, index, conn->word))
 		return AT_ONCE;
 	if (note->tick == seen.tick)

@@ -84,6 +84,22 @@ static bool is_senders(const struct import *i, const struct entry *held)
 	return i->origin && notes_origin(i->copies, held) == i->origin;
 }
 
+/* Is the held flow one that the former holder may have replaced? Packets of the later one may have changed it here. */
+static bool is_former_holders(const struct import *i, const struct entry *held)
+{
+	return notes_find(i->copies, held) && notes_is_imported(i->copies, held->index) && i->copy->role <= COPY_UPDATE;
+}
+
+/* Has this node opened it after the takeover? The former holder's last copies are then those of earlier flows. */
+static bool is_successors(const struct import *i, const struct entry *held)
+{
+	const uint16_t took_over = LB_ONCE(i->env.tables->director->took_over);
+
+	if (notes_find(i->copies, held) && notes_is_imported(i->copies, held->index))
+		return false;
+	return (int16_t)((uint16_t)(held->conn.word >> 32) - took_over) >= 0;
+}
+
 static const struct lb_server *server_of(const struct import *i, const struct entry *e)
 {
 	return &i->env.tables->servers[lb_conn_server(e->conn.word)];
@@ -122,6 +138,8 @@ static bool has_lower_server(const struct copy *copy, const struct lb_server *ot
  *   role               age     state                                               winner
  *   any                any     the held one must move                              the copy
  *   any                any     the copy must move                                  the held one
+ *   NEW, OWN, UPDATE   any     at a handover: the held connection is a copy        the copy
+ *   any                any     at a handover: it has begun here since the move     the held one
  *   any                older   any                                                 the held one
  *   any                any     the held one is closed, or as this sender left it   the copy
  *   any                any     only the copy is half-open                          the held one
@@ -135,10 +153,15 @@ static bool has_lower_server(const struct copy *copy, const struct lb_server *ot
 static bool wins(const struct import *i, const struct entry *held)
 {
 	const int32_t lead = lead_over(i, held);
+	const bool is_handover = awaits_last_copies(i->copies, held->conn.word);
 
 	if (must_move(i, held))
 		return true;
 	if (must_move(i, &i->in))
+		return false;
+	if (is_handover && is_former_holders(i, held))
+		return true;
+	if (is_handover && is_successors(i, held))
 		return false;
 	if (lead <= -LATER)
 		return false;

@@ -62,6 +62,23 @@ static inline bool notes_has_told(struct copy_note note)
 	return !note.origin || note.is_relayed;
 }
 
+/* May a former holder still send the copy of a connection that has followed the one with this word (lb_defer.h)? */
+static inline bool awaits_last_copies(const struct copies *c, uint64_t word)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	const struct lb_director *director = env.tables->director;
+
+	if (!(LB_ONCE(director->defers) & LB_DEFERS_EITHER_TO_COPIES) || !LB_ONCE(director->took_over))
+		return false;
+	return !(word & (LB_CONN_UDP | LB_CONN_BINDING)) && (lb_conn_options(&env, word) & LB_POOL_BY_ARP);
+}
+
+/* For a shared flow: did it come as a copy? That stays so when packets use it. */
+static inline bool notes_is_imported(const struct copies *c, uint32_t index)
+{
+	return c->keys[index].flags & KEY_IMPORTED;
+}
+
 /* record.c. The first two are for COPY_GONE. copy_decode gives server 0 to a copy that this node has no use for. */
 struct copy copy_of_key(const struct copies *c, const struct entry *e);
 bool copy_decode_key(const struct copies *c, const struct copy *copy, uint32_t age_ms, struct entry *e);

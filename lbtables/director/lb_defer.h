@@ -11,6 +11,11 @@
  * The successor in turn cannot tell a UDP flow's first datagram from a later one. So it opens none until it has the last copies.
  * It does so only where servers reply, because nobody else repeats a dropped datagram.
  *
+ * Until then, a connection that it knows may also have ended, and a later one may have its client's port or its source port. The
+ * successor would send that one's segments to the wrong socket, whose reset ends it. So it drops the segments of closed
+ * connections, the SYNs that find any other, and the resets that answer a stray segment. The last copies then replace such
+ * entries (lbtables/copies/import.c).
+ *
  * An inner link has no NIC, and leads to containers, guests or a VPN. A standby's kernel forwards its packets to the holder,
  * and may masquerade them. The holder leaves them to its kernel too, which routes them back into the data plane. So a container is
  * the same client before and after a move. Only a flow that began without the holder's kernel goes on without it.
@@ -93,6 +98,34 @@ lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *
 	if (!(options & LB_POOL_BY_ARP) || (options & LB_POOL_PER_DATAGRAM))
 		return 0;
 	return !lb_expects_one_reply(options, d->flow.conn.ports >> 16, d->target_port_be);
+}
+
+/* May the former holder still send the copy of a connection that has followed the one with this word? */
+lb_cold int lb_may_be_superseded(struct lb_env *env, uint64_t word)
+{
+	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director || !(LB_PEEK(director->defers) & LB_DEFERS_EITHER_TO_COPIES) || !lb_has_just_taken_over(env, director))
+		return 0;
+	return (lb_conn_options(env, word) & LB_POOL_BY_ARP) != 0;
+}
+
+/* A client's first SYN comes twice if XDP leaves it to tc. A copy never has LB_CONN_AWAITED before it is established. */
+lb_inline bool lb_conn_expects_syn(uint64_t word)
+{
+	return !(word & LB_CONN_ESTABLISHED) && (word & (LB_CONN_REPLY | LB_CONN_AWAITED));
+}
+
+/* For a segment that has found the entry with this word. The reset that answers a stray ACK has none itself. */
+lb_inline bool lb_awaits_later_connection(struct lb_env *env, uint64_t word, uint32_t tcp_flags)
+{
+	const bool has_ended = word & (LB_CONN_FINISHED | LB_CONN_RESET);
+	const bool answers_stray = (tcp_flags & (LB_TCP_RST | LB_TCP_ACK)) == LB_TCP_RST;
+	const bool begins_anew = (tcp_flags & LB_TCP_SYN) && !lb_conn_expects_syn(word);
+
+	if (!has_ended && !answers_stray && !begins_anew)
+		return false;
+	return !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY | LB_CONN_LOCAL)) && lb_may_be_superseded(env, word);
 }
 
 /* Does the packet with the key in d->flow come from a server's port, and go to none of the machine's own addresses? */

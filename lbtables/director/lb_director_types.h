@@ -62,6 +62,7 @@ enum {
 	LB_DEFERS_TO_HOLDER = 1 << 0, /* another node holds the addresses, and gets the servers' replies */
 	LB_DEFERS_TO_COPIES = 1 << 1, /* the former holder's last ones are on their way */
 	LB_DEFERS_IPV6_SHIFT = 2,
+	LB_DEFERS_EITHER_TO_COPIES = LB_DEFERS_TO_COPIES | LB_DEFERS_TO_COPIES << LB_DEFERS_IPV6_SHIFT,
 };
 
 /* One entry. Each field may change on its own. */

@@ -2,6 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_TRACK_H
 #define FL_LBTABLES_DIRECTOR_LB_TRACK_H
 /* Follows a flow that has been found: its state, and the numbers of its handshake and its close. */
+#include "lbtables/director/lb_defer.h"
 #include "lbtables/director/lb_note.h"
 #include "lbtables/director/lb_open.h"
 #include "lbtables/director/lb_refusal.h"
@@ -128,6 +129,8 @@ lb_cold int lb_track_need_of(struct lb_env *env, const struct lb_directed *d, ui
 
 		if (word & LB_CONN_LOCAL)
 			return LB_NEEDS_NOTE;
+		if (lb_awaits_later_connection(env, word, tcp_flags))
+			return LB_NEEDS_TRACK;
 		if (lb_track_closes(&d->flow.conn, tcp_flags, options) || lb_track_judges(&d->flow.conn, tcp_flags, options))
 			return LB_NEEDS_TRACK;
 		return LB_NEEDS_NOTE;
@@ -253,6 +256,8 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 		return lb_direct_note(env, d, 0) ? LB_DIRECT_TO_SERVER : lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (!lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
+	if (lb_awaits_later_connection(env, d->flow.conn.word, d->segment.numbers.flags))
+		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	reply = d->flow.conn.word & LB_CONN_REPLY;
 	if (reply && lb_node_port_is_in_doubt(d->flow.conn.word, d->segment.tcp[LB_TCP_FLAGS]) && lb_node_port_cedes(env, hook, d))
 		return LB_DIRECT_LEAVE;

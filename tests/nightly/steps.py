@@ -37,6 +37,7 @@ STEPS = [
     Step("election", f"tests/unit/lbtables/announce/histories_test.py {UNIT}/election_histories 100000"),
     Step("director/history", f"FL_ROUNDS=250 {DIRECTOR}/test_director_history"),
     Step("director/failover", f"{DIRECTOR}/test_director_failover", times=50),
+    Step("director/handover", f"{DIRECTOR}/test_director_handover", times=20),
     Step("director/stale-copies", f"{DIRECTOR}/test_director_stale_copies", times=20),
     Step("director/loans", f"{DIRECTOR}/test_director_loans_history", times=10),
     Step("director/site", f"FL_SECONDS=70 {DIRECTOR}/test_director_site"),

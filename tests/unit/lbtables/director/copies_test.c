@@ -317,6 +317,25 @@ static void take_over_a_udp_flow(bool is_answered)
 	take_over();
 }
 
+/* The former holder may have given its source port to another client. */
+static void a_successor_passes_nothing_of_a_closed_connection_before_the_last_copies(void **state)
+{
+	struct outcome request;
+
+	(void)state;
+	announce_by_arp();
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	request = establish(client(0));
+	settle_and_use(A);
+	bed_request(bed, client(0), TCP_FIN | TCP_ACK);
+	bed_reply(bed, &request, TCP_FIN | TCP_ACK);
+	settle_and_use(B);
+	take_over();
+	assert_int_equal(bed_reply(bed, &request, TCP_ACK).reason, LB_REASON_AWAITS_COPY);
+	bed->tables.director.director->defers = 0;
+	assert_int_equal(bed_reply(bed, &request, TCP_FIN | TCP_ACK).action, LB_DIRECT_TO_CLIENT);
+}
+
 static void a_successor_opens_the_udp_flows_of_servers_that_never_reply(void **state)
 {
 	(void)state;
@@ -602,6 +621,7 @@ int main(void)
 	    PAIR(a_standby_relays_a_known_reply_to_a_source_that_has_moved),
 	    PAIR(a_standby_translates_a_reply_to_its_own_address),
 	    PAIR(a_standby_translates_the_reply_of_a_nat_server),
+	    PAIR(a_successor_passes_nothing_of_a_closed_connection_before_the_last_copies),
 	    PAIR(a_successor_opens_the_udp_flows_of_servers_that_never_reply),
 	    PAIR(a_successor_opens_no_udp_flow_before_the_last_copies),
 	    PAIR(a_successors_udp_flow_replaces_one_that_has_got_as_far),

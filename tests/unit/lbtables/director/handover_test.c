@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/*
+ * Random histories of a handover, while clients connect again and again from the same ports. The successor's copies are then those
+ * of earlier connections. The model's sockets reset a segment that is not theirs, and repeat one that is lost. No connection may be
+ * reset or hang. FL_SEED, FL_ROUNDS.
+ */
+#include <stdio.h>
+
+#include "lbtables/director/lb_director_host.h"
+#include "tests/unit/lbtables/director/peers.h"
+
+enum { FORMER, SUCCESSOR, STANDBY, NODES };
+enum { CLIENTS = 24, GROUPS = 1024, PORTS_A_NODE = 20000, SETTLE_MS = 4000 };
+
+struct step {
+	bool is_servers;
+	uint8_t flags; /* 0: the end */
+};
+
+/* A connection's segments. It is open before the one at REQUEST. */
+enum { REQUEST = 3, STEPS = 9 };
+#define EXCHANGE                                                                         \
+	{false, TCP_SYN}, {true, TCP_SYN | TCP_ACK}, {false, TCP_ACK}, {false, TCP_ACK}, \
+	{                                                                                \
+		true, TCP_ACK                                                            \
+	}
+static const struct step scripts[][STEPS] = {
+    {EXCHANGE, {true, TCP_FIN | TCP_ACK}, {false, TCP_FIN | TCP_ACK}, {true, TCP_ACK}},
+    {EXCHANGE, {false, TCP_FIN | TCP_ACK}, {true, TCP_FIN | TCP_ACK}, {false, TCP_ACK}},
+    {EXCHANGE, {false, TCP_RST | TCP_ACK}},
+};
+
+static struct connection {
+	struct ends client, seen;
+	const struct step *script;
+	uint32_t at;
+} connections[CLIENTS];
+
+static struct peers all;
+static uint32_t strays;
+
+static uint32_t below(uint32_t bound)
+{
+	return bed_below(&all.seed, bound);
+}
+
+static struct lb_director *director_of(uint32_t node)
+{
+	return all.at[node].bed->tables.director.director;
+}
+
+static void boot(uint32_t node, bool ipv6, uint8_t scheduler)
+{
+	struct director_server servers[2];
+	const struct director_service service = {
+	    .name = BED_PORT,
+	    .servers = servers,
+	    .server_count = 2,
+	    .balancing = {.scheduler = scheduler, .announce = BALANCING_ANNOUNCE_ARP, .address_count = 1}};
+
+	for (uint32_t i = 0; i < 2; i++)
+		servers[i] = ipv6 ? families_server(1 + i, LB_FORWARD_FULLNAT) : bed_server(1 + i, LB_FORWARD_FULLNAT, 1);
+	peers_boot(&all, node, GROUPS);
+	families_set(all.at[node].bed, &service);
+	director_of(node)->shared_first = (uint16_t)(LB_SOURCE_PORT_FIRST + node * PORTS_A_NODE);
+	director_of(node)->shared_count = PORTS_A_NODE;
+}
+
+static void begin(struct connection *c)
+{
+	c->script = scripts[below(sizeof(scripts) / sizeof(scripts[0]))];
+	c->at = 0;
+}
+
+/* False: it has not reached its socket. */
+static bool deliver(struct connection *c, uint32_t node, struct step step)
+{
+	const struct passage passage = peers_send(&all, node, step.is_servers ? ends_reverse(c->seen) : c->client, step.flags);
+
+	BED_CHECK(passage.action != LB_DIRECT_RESET);
+	if (passage.action != LB_DIRECT_TO_SERVER && passage.action != LB_DIRECT_TO_CLIENT)
+		return false;
+	if (step.flags == TCP_SYN)
+		c->seen = passage.ends;
+	if (ends_equal(passage.ends, step.is_servers ? ends_reverse(c->client) : c->seen))
+		return true;
+	strays++;
+	if (!(step.flags & TCP_RST) && below(4)) /* a TIME-WAIT sends no reset */
+		BED_CHECK(peers_send(&all, node, ends_reverse(passage.ends), TCP_RST).action == LB_DIRECT_DROP);
+	return false;
+}
+
+/* A connection is over even if its last segment is lost. */
+static bool advance(struct connection *c, uint32_t node)
+{
+	const struct step step = c->script[c->at];
+	const bool is_last = !c->script[c->at + 1].flags;
+
+	if (!deliver(c, node, step) && !is_last)
+		return false;
+	c->at++;
+	if (is_last)
+		begin(c);
+	return true;
+}
+
+static void run_traffic(uint32_t node, uint32_t ms)
+{
+	for (uint32_t passed = 0; passed < ms; passed += PEERS_STEP_MS) {
+		for (uint32_t i = below(4 * CLIENTS); i; i--)
+			advance(&connections[below(CLIENTS)], node);
+		peers_pass(&all, PEERS_STEP_MS);
+	}
+}
+
+static void hand_over(void)
+{
+	struct lb_director *successor = director_of(SUCCESSOR);
+
+	successor->took_over = (uint16_t)(all.at[SUCCESSOR].bed->env.now_ns >> LB_TICK_SHIFT);
+	successor->defers = LB_DEFERS_TO_COPIES;
+	run_traffic(SUCCESSOR, below(300));
+	copies_scan(&all.at[FORMER].copies, COPIES_LAST);
+	run_traffic(SUCCESSOR, PEERS_DELAY_MS + PEERS_STEP_MS);
+	successor->defers = 0;
+}
+
+/* The standby must be ready for the next move. */
+static void check_standby(void)
+{
+	for (struct connection *c = connections; c < connections + CLIENTS; c++)
+		while (c->at != REQUEST + 1)
+			BED_CHECK(advance(c, SUCCESSOR));
+	for (uint32_t node = SUCCESSOR; node <= STANDBY; node++) {
+		peers_pass(&all, SETTLE_MS);
+		for (struct connection *c = connections; c < connections + CLIENTS; c++)
+			BED_CHECK(deliver(c, node, c->script[REQUEST]));
+	}
+}
+
+static void run(bool ipv6, uint8_t scheduler)
+{
+	for (uint32_t node = 0; node < NODES; node++)
+		boot(node, ipv6, scheduler);
+	peers_link_all(&all, true);
+	peers_pass(&all, SETTLE_MS);
+	for (uint32_t i = 0; i < CLIENTS; i++) {
+		connections[i].client = (struct ends){bed_mapped(BED_CLIENT(1)), bed_mapped(BED_VIP), (uint16_t)(1 + i), BED_PORT};
+		begin(&connections[i]);
+	}
+	run_traffic(FORMER, 1000 + below(2000));
+	hand_over();
+	check_standby();
+	for (uint32_t node = 0; node < NODES; node++)
+		peers_power_off(&all, node);
+}
+
+int main(void)
+{
+	all.seed = bed_seed();
+	for (uint32_t round = bed_number("FL_ROUNDS", 100); round; round--)
+		run(below(2), below(2) ? BALANCING_MH : BALANCING_RR);
+	printf("%u segments followed a stale copy\n", strays);
+	BED_CHECK(strays);
+	return 0;
+}
