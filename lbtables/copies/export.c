@@ -34,12 +34,12 @@ static enum urgency urgency_of_counted(uint64_t word, int32_t idle, enum copies_
 }
 
 /*
- * Was the last copy of this UDP flow sent just after a takeover? The former holder may have opened one for the same client, and
- * have had a reply that it could not deliver. Only a later time tells the peers which of the two lives.
+ * Was the last copy of this flow sent just after a takeover? The former holder may have opened one for the same client: an earlier
+ * connection, or a UDP flow whose reply it could not deliver. Only a later time tells the peers which of the two lives.
  */
 static bool may_have_rival(const struct copies *c, const struct copy_note *note, uint64_t word)
 {
-	return (word & LB_CONN_UDP) && c->took_over && (uint16_t)(note->tick - c->took_over) < LB_TICKS_COPY;
+	return !(word & LB_CONN_BINDING) && c->took_over && (uint16_t)(note->tick - c->took_over) < LB_TICKS_COPY;
 }
 
 /* Has a client begun or ceased to ignore its server? A successor that is short of ports must know which connections give way. */
