@@ -59,6 +59,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	d->opening = lb_is_opening(p);
 	d->placed = p->ttl == LB_TTL_PLACED;
 	d->ring = port.ring;
+	d->last = 0;
 	if (LB_PEEK(director->defers) && lb_is_for_holder(env, d, p->ipv6))
 		return lb_is_for_kernel(env, d, p->ipv6) ? LB_DIRECT_LEAVE : lb_direct_to_holder(env, d, p);
 	if (lb_conn_lookup(env, director, &d->flow)) {
@@ -71,6 +72,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 		    (lb_direct_is_over(d, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
 			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))
 				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
+			d->last = lb_probe_last_of(director, &d->flow.conn, d->now);
 		} else if (state == LB_SERVER_DOWN && !p->icmp) {
 			d->state = LB_CONN_RESET;
 			if (lb_direct_note(env, d, 0)) {

@@ -171,6 +171,7 @@ lb_cold int lb_direct6_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct
 	d->flow.conn.word |= LB_ONCE(pool->affinity_ticks) ? LB_CONN_BOUND : 0U;
 	d->now = LB_ENV_TICK(env);
 	d->repeat = LB_REPEAT_NO;
+	d->last = 0;
 	return lb_open_picked(env, hook, d);
 }
 

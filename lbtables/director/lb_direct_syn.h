@@ -17,6 +17,7 @@ lb_inline void lb_direct_syn_describe(struct lb_env *env, const struct lb_frame 
 	d->target_port_be = port.target_port_be;
 	d->opening = true;
 	d->placed = false;
+	d->last = 0;
 	d->state = lb_direct_state(LB_TCP_SYN, 0);
 	d->now = LB_ENV_TICK(env);
 }

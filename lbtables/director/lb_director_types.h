@@ -490,6 +490,7 @@ struct lb_directed {
 	uint32_t ring;    /* of the published port */
 	uint32_t state;   /* what the packet shows, for lb_conn_with_state */
 	uint32_t window;  /* of a new flow: for lb_probe_draw */
+	uint32_t last;    /* lb_probe_last_of its client's last connection, or 0 */
 	uint16_t options; /* those of its pool */
 	bool masquerades; /* it gets a source of the node */
 	bool is_short;    /* it has found no free port */

@@ -20,6 +20,8 @@
  *   2. all ports
  *   3. all ports again, unless a takeover has kept it in the node's own share. They are *short* now, and only now does an
  *      abandoned connection give way
+ *
+ * Before all that, a client that returns at once tries its last port (lb_probe_last_of).
  */
 #include "lbtables/director/lb_lease.h"
 #include "lbtables/director/lb_port_share.h"
@@ -216,6 +218,36 @@ lb_inline uint32_t lb_probe_draw(const struct lb_director *director, const struc
 	return range.first + (place < range.count ? place : place - range.count);
 }
 
+/*
+ * For a SYN that ends this connection of its client: the server and source port that the new one should have too, or 0.
+ * A peer that takes over may still have the old copy, which then fits. It trusts no closed one that is older (lb_track.h).
+ */
+lb_inline uint32_t lb_probe_last_of(const struct lb_director *director, const struct lb_conn *ended, uint32_t now)
+{
+	if ((ended->word & (LB_CONN_UDP | LB_CONN_ESTABLISHED)) != LB_CONN_ESTABLISHED || !LB_PEEK(director->awaits))
+		return 0;
+	if (lb_conn_idle(ended->word, now) >= LB_TICKS_COPY)
+		return 0;
+	return lb_conn_server(ended->word) << 16 | lb_swap16((uint16_t)ended->to_ports);
+}
+
+lb_inline void lb_probe_set_port(struct lb_directed *d, uint32_t port)
+{
+	d->flow.conn.to_ports = (d->flow.conn.to_ports & 0xffff0000) | lb_swap16((uint16_t)port);
+}
+
+/* Proposes d->last, once. It needs no rest, but its TIME-WAIT must accept the SYN. */
+lb_inline bool lb_probe_last(struct lb_env *env, struct lb_directed *d, struct lb_port_range range)
+{
+	const uint32_t server = d->last >> 16, port = (uint16_t)d->last;
+
+	d->last = 0;
+	if (server != d->pick.server || !lb_range_has(range, port) || !lb_probe_uses_leases(d))
+		return false;
+	lb_probe_set_port(d, port);
+	return lb_probe_leases(env, d, LB_PROBE_UNFINISHED, 1U << port % LB_LEASE_WAYS, lb_probe_seq(d));
+}
+
 /* Writes this probe's source address and port into d->flow's translation. 0: it has none. */
 lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t probe)
 {
@@ -238,10 +270,12 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	}
 	if (!range.count)
 		return 0;
+	if (d->last && lb_probe_last(env, d, range))
+		return 1;
 	if (d->window >= range.count)
 		d->window = 0;
 	port = lb_probe_draw(director, d, probe, range);
-	d->flow.conn.to_ports = (d->flow.conn.to_ports & 0xffff0000) | lb_swap16((uint16_t)port);
+	lb_probe_set_port(d, port);
 	if (!lb_probe_uses_leases(d))
 		return !lb_share_is_claimed(env, d);
 	return lb_probe_leases(env, d, probe, lb_probe_ways(d, range, port), lb_probe_seq(d));

@@ -104,6 +104,28 @@ static void repeated_syn_leaves_a_reused_port(void **state)
 		       LB_REASON_DROP_SERVER_STALE);
 }
 
+/* Closes a connection, and connects again from the same port. */
+static bool keeps_source_port(uint32_t n, uint32_t seconds, uint32_t seq)
+{
+	const struct tuple back = open_and_close(client(n), true);
+
+	pass(seconds);
+	return tuple_equals(send_tcp(client(n), TCP_SYN, seq, 0, 0).outcome.tuple, tuple_reverse(back));
+}
+
+/* A peer's copy of its last connection then fits the new one. */
+static void client_that_returns_at_once_keeps_its_source_port(void **state)
+{
+	(void)state;
+	serve_ports("1", 30000);
+	assert_false(keeps_source_port(1, 0, 2 * FIRST));
+	bed->tables.director.director->awaits = LB_AWAITS_BRIEFLY;
+	assert_true(keeps_source_port(2, 0, 2 * FIRST));
+	assert_true(keeps_source_port(3, 2, 2 * FIRST));
+	assert_false(keeps_source_port(4, 4, 2 * FIRST));
+	assert_false(keeps_source_port(5, 0, FIRST)); /* the server's TIME-WAIT would refuse it */
+}
+
 /* Returns the server's tuple of a new SYN. */
 static struct tuple begin(uint32_t n)
 {
@@ -353,6 +375,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    CASE(port_is_free_when_both_fins_are_acknowledged),
 	    CASE(repeated_syn_leaves_a_reused_port),
+	    CASE(client_that_returns_at_once_keeps_its_source_port),
 	    CASE(collision_puts_resets_in_doubt_for_a_minute),
 	    CASE(one_reset_is_hidden_for_256_collisions),
 	    CASE(client_that_has_collided_is_refused_at_once),
