@@ -24,7 +24,7 @@ lb_inline uint32_t lb_tunnel_length(uint32_t forward)
  * draining server keeps the flow only if the node has seen it answer, or the SYN is recent. A client's reset before any answer may
  * have ended the server's earlier handshake on the source port, so the repeated SYN keeps that port.
  */
-lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_state)
+lb_inline bool lb_direct_is_over(struct lb_env *env, const struct lb_directed *d, uint32_t server_state)
 {
 	const uint64_t word = d->flow.conn.word;
 	const bool keeps_port =
@@ -35,6 +35,8 @@ lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_st
 	if (!d->opening)
 		return false;
 	if (((word & LB_CONN_CLOSING) && !keeps_port) || server_state == LB_SERVER_DOWN)
+		return true;
+	if (lb_syn_supersedes(env, word))
 		return true;
 	return server_state > (word & LB_CONN_ANSWERED ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE) &&
 	       lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;
@@ -69,7 +71,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 		if ((d->flow.conn.word & LB_CONN_ROUTED) && lb_is_for_kernel(env, d, p->ipv6))
 			return LB_DIRECT_LEAVE;
 		if (!p->icmp &&
-		    (lb_direct_is_over(d, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
+		    (lb_direct_is_over(env, d, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
 			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))
 				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 			d->last = lb_probe_last_of(director, &d->flow.conn, d->now);
