@@ -221,6 +221,9 @@ static bool take_state(struct import *i, struct entry *held, uint32_t state, boo
 	const struct entry *later = lead_over(i, held) > 0 ? &i->in : held;
 	const bool has_told = has_told_as_open(i->copies, held);
 
+	/* The SYN-ACK may have passed here on an earlier connection's copy, and does not come again. */
+	if (awaits_last_copies(i->copies, held->conn.word))
+		state |= state_of(held->conn.word) & LB_CONN_ANSWERED;
 	if (!(state & LB_CONN_ESTABLISHED))
 		copy_add_handshake(&i->env, i->copy, &i->in);
 	/* The sender has the TIME-WAIT of its port. Entries that rested here too would fill a standby's table. */
@@ -264,6 +267,8 @@ static bool add_states(struct import *i, struct entry *held)
  *   any            later   not closed                      the copy's, but it stays answered and established
  *   RELAYED        same    any                             no other
  *   any            same    any                             the sum of both; a flow of this node stays its own
+ *
+ * At a handover, a connection stays answered in each row.
  */
 static bool update(struct import *i, struct entry *held)
 {

@@ -13,8 +13,8 @@
  *
  * Until then, a connection that it knows may also have ended, and a later one may have its client's port or its source port. The
  * successor would send that one's segments to the wrong socket, whose reset ends it. So it drops the segments of closed
- * connections, the SYN-ACKs on open ones, and the resets that answer a stray segment. A SYN begins a new flow whatever it finds.
- * The last copies then replace the stale entries (lbtables/copies/import.c).
+ * connections and the resets that answer a stray segment, and a SYN begins a new flow whatever it finds. The last copies then
+ * replace the stale entries (lbtables/copies/import.c).
  *
  * An inner link has no NIC, and leads to containers, guests or a VPN. A standby's kernel forwards its packets to the holder,
  * and may masquerade them. The holder leaves them to its kernel too, which routes them back into the data plane. So a container is
@@ -111,11 +111,13 @@ lb_cold int lb_may_be_superseded(struct lb_env *env, uint64_t word)
 }
 
 /*
- * For a client's SYN that has found the entry with this word. One that awaits its answer is the SYN's own, which comes twice if XDP
- * leaves it to tc. No copy has LB_CONN_AWAITED before it is established.
+ * For a client's SYN that has found d->flow. An entry that awaits its answer is the SYN's own, which comes twice if XDP leaves it
+ * to tc. No copy has LB_CONN_AWAITED before it is established.
  */
-lb_inline bool lb_syn_supersedes(struct lb_env *env, uint64_t word)
+lb_inline bool lb_syn_supersedes(struct lb_env *env, const struct lb_directed *d)
 {
+	const uint64_t word = d->flow.conn.word;
+
 	return (word & (LB_CONN_ESTABLISHED | LB_CONN_AWAITED)) != LB_CONN_AWAITED && lb_may_be_superseded(env, word);
 }
 
@@ -124,9 +126,8 @@ lb_inline bool lb_awaits_later_connection(struct lb_env *env, uint64_t word, uin
 {
 	const bool has_ended = word & (LB_CONN_FINISHED | LB_CONN_RESET);
 	const bool answers_stray = (tcp_flags & (LB_TCP_RST | LB_TCP_ACK)) == LB_TCP_RST;
-	const bool answers_later_syn = (tcp_flags & LB_TCP_SYN) && (word & LB_CONN_ESTABLISHED);
 
-	return (has_ended || answers_stray || answers_later_syn) && lb_may_be_superseded(env, word);
+	return (has_ended || answers_stray) && lb_may_be_superseded(env, word);
 }
 
 /* Does the packet with the key in d->flow come from a server's port, and go to none of the machine's own addresses? */
