@@ -34,12 +34,14 @@ static enum urgency urgency_of_counted(uint64_t word, int32_t idle, enum copies_
 }
 
 /*
- * Was the last copy of this flow sent just after a takeover? The former holder may have opened one for the same client: an earlier
- * connection, or a UDP flow whose reply it could not deliver. Only a later time tells the peers which of the two lives.
+ * Was the last copy of this flow sent about the time of a takeover? The former holder may have opened one for the same client: an
+ * earlier connection, or a UDP flow whose reply it could not deliver. Only a later time tells the peers which of the two lives.
  */
 static bool may_have_rival(const struct copies *c, const struct copy_note *note, uint64_t word)
 {
-	return !(word & LB_CONN_BINDING) && c->took_over && (uint16_t)(note->tick - c->took_over) < LB_TICKS_COPY;
+	const int16_t after = (int16_t)(note->tick - c->took_over);
+
+	return !(word & LB_CONN_BINDING) && c->took_over && after > -LB_TICKS_COPY && after < LB_TICKS_COPY;
 }
 
 /* Has a client begun or ceased to ignore its server? A successor that is short of ports must know which connections give way. */
@@ -73,7 +75,7 @@ static inline enum urgency urgency_of(struct copies *c, struct lb_env *env, uint
 	if (!note->is_shared)
 		return urgency_of_new(conn->word, lb_conn_idle(conn->word, now), was_met || occasion == COPIES_LAST,
 				      note->tick != seen.tick);
-	if (occasion == COPIES_ROUTINE && awaits_last_copies(c, conn->word) && notes_is_imported(c, index))
+	if (occasion == COPIES_ROUTINE && awaits_last_copies(c, conn->word))
 		return NOT_DUE; /* its packets may be a later connection's */
 	if (note->state != seen.state || has_news_of_client(c, note, index, conn->word))
 		return AT_ONCE;

@@ -84,20 +84,26 @@ static bool is_senders(const struct import *i, const struct entry *held)
 	return i->origin && notes_origin(i->copies, held) == i->origin;
 }
 
-/* Is the held flow one that the former holder may have replaced? Packets of the later one may have changed it here. */
-static bool is_former_holders(const struct import *i, const struct entry *held)
+/* Has this connection's client sent a SYN here since the handover? The last copies are then those of its earlier ones. */
+static bool has_returned(const struct import *i, const struct entry *e)
 {
-	return notes_find(i->copies, held) && notes_is_imported(i->copies, held->index) && i->copy->role <= COPY_UPDATE;
+	struct lb_env env = {.tables = i->env.tables};
+	struct entry key = {0}, found;
+
+	if (!is_amid_handover(i->copies) || (e->conn.word & (LB_CONN_UDP | LB_CONN_BINDING)))
+		return false;
+	lb_conn_key_returned(env.tables->director, &e->conn, &key.conn);
+	return entry_find(&env, key, &found);
 }
 
-/* Has this node opened it after the takeover? The former holder's last copies are then those of earlier flows. */
-static bool is_successors(const struct import *i, const struct entry *held)
+/* Is it a connection that this node has forwarded, before another node got its address? */
+static bool is_of_earlier_term(const struct import *i, const struct entry *e)
 {
-	const uint16_t took_over = LB_ONCE(i->env.tables->director->took_over);
+	const uint32_t shift = e->conn.word & LB_CONN_CLIENT6 ? LB_DEFERS_IPV6_SHIFT : 0;
 
-	if (notes_find(i->copies, held) && notes_is_imported(i->copies, held->index))
+	if (!(LB_ONCE(i->env.tables->director->defers) >> shift & LB_DEFERS_TO_HOLDER))
 		return false;
-	return (int16_t)((uint16_t)(held->conn.word >> 32) - took_over) >= 0;
+	return moves_by_arp(i->copies, e->conn.word) && !notes_origin(i->copies, e);
 }
 
 static const struct lb_server *server_of(const struct import *i, const struct entry *e)
@@ -138,9 +144,9 @@ static bool has_lower_server(const struct copy *copy, const struct lb_server *ot
  *   role               age     state                                               winner
  *   any                any     the held one must move                              the copy
  *   any                any     the copy must move                                  the held one
- *   NEW, OWN, UPDATE   any     at a handover: the held connection is a copy        the copy
- *   any                any     at a handover: it has begun here since the move     the held one
+ *   NEW, OWN, UPDATE   any     at a handover: the held one is from before it       the copy
  *   any                older   any                                                 the held one
+ *   NEW, OWN, UPDATE   any     a standby's own, and the copy is not closed         the copy
  *   any                any     the held one is closed, or as this sender left it   the copy
  *   any                any     only the copy is half-open                          the held one
  *   any                later   any                                                 the copy
@@ -153,18 +159,17 @@ static bool has_lower_server(const struct copy *copy, const struct lb_server *ot
 static bool wins(const struct import *i, const struct entry *held)
 {
 	const int32_t lead = lead_over(i, held);
-	const bool is_handover = awaits_last_copies(i->copies, held->conn.word);
 
 	if (must_move(i, held))
 		return true;
 	if (must_move(i, &i->in))
 		return false;
-	if (is_handover && is_former_holders(i, held))
+	if (i->copy->role <= COPY_UPDATE && awaits_last_copies(i->copies, held->conn.word) && !has_returned(i, held))
 		return true;
-	if (is_handover && is_successors(i, held))
-		return false;
 	if (lead <= -LATER)
 		return false;
+	if (i->copy->role <= COPY_UPDATE && is_of_earlier_term(i, held) && !is_closed(i->in.conn.word))
+		return true;
 	if (is_senders(i, held) || is_closed(held->conn.word))
 		return true;
 	if (lb_conn_is_half_open(i->in.conn.word) && !lb_conn_is_half_open(held->conn.word))
@@ -374,7 +379,7 @@ static void take_gone(struct import *i, uint32_t age_ms)
 
 	if (!copy_decode_key(i->copies, i->copy, age_ms, &i->in))
 		return;
-	if (!entry_find(&i->env, i->in, &held))
+	if (has_returned(i, &i->in) || !entry_find(&i->env, i->in, &held))
 		return;
 	if ((uint16_t)held.conn.to_ports != (uint16_t)i->copy->to_ports)
 		return;
@@ -411,7 +416,7 @@ enum copy_result copies_import(struct copies *c, const struct copy *copy, uint32
 	else
 		result = copy_decode(c, copy, age_ms, &i.in);
 	note_replies(&i);
-	if (!lb_conn_server(i.in.conn.word)) /* nothing is left to merge */
+	if (!lb_conn_server(i.in.conn.word) || has_returned(&i, &i.in)) /* nothing is left to merge */
 		return result;
 	for (int tries = 0; tries < LB_CONN_TRIES; tries++)
 		if (merge(&i, &result))

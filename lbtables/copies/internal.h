@@ -62,21 +62,26 @@ static inline bool notes_has_told(struct copy_note note)
 	return !note.origin || note.is_relayed;
 }
 
-/* May a former holder still send the copy of a connection that has followed the one with this word (lb_defer.h)? */
-static inline bool awaits_last_copies(const struct copies *c, uint64_t word)
+/* Is it a connection that only the holder forwards? */
+static inline bool moves_by_arp(const struct copies *c, uint64_t word)
 {
 	struct lb_env env = {.tables = &c->tables->director};
-	const struct lb_director *director = env.tables->director;
 
-	if (!(LB_ONCE(director->defers) & LB_DEFERS_EITHER_TO_COPIES) || !LB_ONCE(director->took_over))
-		return false;
 	return !(word & (LB_CONN_UDP | LB_CONN_BINDING)) && (lb_conn_options(&env, word) & LB_POOL_BY_ARP);
 }
 
-/* For a shared flow: did it come as a copy? That stays so when packets use it. */
-static inline bool notes_is_imported(const struct copies *c, uint32_t index)
+/* Are a former holder's last copies on their way (lb_defer.h)? */
+static inline bool is_amid_handover(const struct copies *c)
 {
-	return c->keys[index].flags & KEY_IMPORTED;
+	const struct lb_director *director = c->tables->director.director;
+
+	return (LB_ONCE(director->defers) & LB_DEFERS_EITHER_TO_COPIES) && LB_ONCE(director->took_over);
+}
+
+/* May one of them be that of a connection which has followed the one with this word? */
+static inline bool awaits_last_copies(const struct copies *c, uint64_t word)
+{
+	return is_amid_handover(c) && moves_by_arp(c, word);
 }
 
 /* record.c. The first two are for COPY_GONE. copy_decode gives server 0 to a copy that this node has no use for. */

@@ -51,6 +51,14 @@ lb_inline uint32_t lb_swap_ports(uint32_t ports)
 	return ports << 16 | ports >> 16;
 }
 
+/* The key of the entry which says that this flow's client has sent a SYN since the takeover. Each takeover has other keys. */
+lb_inline void lb_conn_key_returned(const struct lb_director *director, const struct lb_conn *flow, struct lb_conn *key)
+{
+	key->addrs = flow->addrs;
+	key->ports = flow->ports ^ (uint32_t)LB_PEEK(director->took_over) << 16;
+	key->word = LB_CONN_MISSED;
+}
+
 lb_inline uint64_t lb_conn_hash(const struct lb_director *director, const struct lb_conn *key)
 {
 	return lb_flow_hash_words(director->secret, key->addrs, (key->word & LB_CONN_KIND) << 32 | key->ports);

@@ -13,8 +13,8 @@
  *
  * Until then, a connection that it knows may also have ended, and a later one may have its client's port or its source port. The
  * successor would send that one's segments to the wrong socket, whose reset ends it. So it drops the segments of closed
- * connections and the resets that answer a stray segment, and a SYN begins a new flow whatever it finds. The last copies then
- * replace the stale entries (lbtables/copies/import.c).
+ * connections and the resets that answer a stray segment. The last copies then replace the stale entries. But a client's first SYN
+ * begins a new flow whatever it finds, and the last copies are those of its earlier connections (lbtables/copies/import.c).
  *
  * An inner link has no NIC, and leads to containers, guests or a VPN. A standby's kernel forwards its packets to the holder,
  * and may masquerade them. The holder leaves them to its kernel too, which routes them back into the data plane. So a container is
@@ -100,25 +100,34 @@ lb_cold int lb_awaits_last_copies(struct lb_env *env, const struct lb_directed *
 	return !lb_expects_one_reply(options, d->flow.conn.ports >> 16, d->target_port_be);
 }
 
+lb_inline bool lb_is_amid_handover(struct lb_env *env, const struct lb_director *director)
+{
+	return (LB_PEEK(director->defers) & LB_DEFERS_EITHER_TO_COPIES) && lb_has_just_taken_over(env, director);
+}
+
 /* May the former holder still send the copy of a connection that has followed the one with this word? */
 lb_cold int lb_may_be_superseded(struct lb_env *env, uint64_t word)
 {
 	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
 
-	if (!director || !(LB_PEEK(director->defers) & LB_DEFERS_EITHER_TO_COPIES) || !lb_has_just_taken_over(env, director))
+	if (!director || !lb_is_amid_handover(env, director))
 		return 0;
 	return !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY | LB_CONN_LOCAL)) && (lb_conn_options(env, word) & LB_POOL_BY_ARP);
 }
 
-/*
- * For a client's SYN that has found d->flow. An entry that awaits its answer is the SYN's own, which comes twice if XDP leaves it
- * to tc. No copy has LB_CONN_AWAITED before it is established.
- */
-lb_inline bool lb_syn_supersedes(struct lb_env *env, const struct lb_directed *d)
+/* For a client's SYN, with d->ring. At a handover it leaves an entry with lb_conn_key_returned. 1: there was none yet. */
+lb_cold int lb_syn_is_first_since_handover(struct lb_env *env, struct lb_directed *d)
 {
-	const uint64_t word = d->flow.conn.word;
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 
-	return (word & (LB_CONN_ESTABLISHED | LB_CONN_AWAITED)) != LB_CONN_AWAITED && lb_may_be_superseded(env, word);
+	if (!director || !lb_is_amid_handover(env, director) || !(lb_ring_options(env, d->ring) & LB_POOL_BY_ARP))
+		return 0;
+	lb_conn_key_returned(director, &d->flow.conn, &d->other.conn);
+	if (lb_conn_find(env, &d->other))
+		return 0;
+	d->other.conn.to_addrs = d->other.conn.to_ports = 0;
+	d->other.conn.word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
+	return lb_conn_insert(env, &d->other) == LB_CLAIMED;
 }
 
 /* For a segment that has found the entry with this word. The reset that answers a stray ACK has none itself. */

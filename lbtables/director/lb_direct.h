@@ -20,33 +20,24 @@ lb_inline uint32_t lb_tunnel_length(uint32_t forward)
 }
 
 /*
- * Does a client's SYN begin a new flow, although it has one? A repeated SYN stays with a server that may answer. A
+ * Does a client's packet begin a new flow, although it has one? A repeated SYN stays with a server that may answer. A
  * draining server keeps the flow only if the node has seen it answer, or the SYN is recent. A client's reset before any answer may
  * have ended the server's earlier handshake on the source port, so the repeated SYN keeps that port.
  */
-lb_cold int lb_direct_syn_is_new(struct lb_env *env, const struct lb_directed *d, uint32_t server_state)
+lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_state)
 {
-	uint64_t word;
-	bool keeps_port;
+	const uint64_t word = d->flow.conn.word;
+	const bool keeps_port =
+	    (word & (LB_CONN_CLOSING | LB_CONN_ANSWERED)) == LB_CONN_RESET && lb_conn_is_masqueraded(&d->flow.conn);
 
-	if (!env || !d)
+	if (word & LB_CONN_UDP)
+		return server_state > LB_SERVER_DRAIN;
+	if (!d->opening)
 		return false;
-	word = d->flow.conn.word;
-	keeps_port = (word & (LB_CONN_CLOSING | LB_CONN_ANSWERED)) == LB_CONN_RESET && lb_conn_is_masqueraded(&d->flow.conn);
 	if (((word & LB_CONN_CLOSING) && !keeps_port) || server_state == LB_SERVER_DOWN)
-		return true;
-	if (lb_syn_supersedes(env, d))
 		return true;
 	return server_state > (word & LB_CONN_ANSWERED ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE) &&
 	       lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;
-}
-
-/* The same for any packet. */
-lb_inline bool lb_direct_is_over(struct lb_env *env, const struct lb_directed *d, uint32_t server_state)
-{
-	if (d->flow.conn.word & LB_CONN_UDP)
-		return server_state > LB_SERVER_DRAIN;
-	return d->opening && lb_direct_syn_is_new(env, d, server_state);
 }
 
 /* A packet for the holder. d->datagram is as the search for a reply has left it. The TTL ends a loop between two standbys. */
@@ -78,7 +69,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 		if ((d->flow.conn.word & LB_CONN_ROUTED) && lb_is_for_kernel(env, d, p->ipv6))
 			return LB_DIRECT_LEAVE;
 		if (!p->icmp &&
-		    (lb_direct_is_over(env, d, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
+		    (lb_direct_is_over(d, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
 			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))
 				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 			d->last = lb_probe_last_of(director, &d->flow.conn, d->now);

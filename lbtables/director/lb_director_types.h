@@ -333,7 +333,8 @@ enum {
 	LB_CONN_ROUTED = 1 << 30, /* the node's conntrack has seen its first packet, and so must see the others (lb_defer.h) */
 
 	LB_CONN_RECORD = LB_CONN_BINDING | LB_CONN_REPLY, /* a kind */
-	LB_CONN_MISSED = LB_CONN_REPLY, /* a kind without LB_CONN_LIVE: when an unknown connection's first packet came */
+	/* A kind without LB_CONN_LIVE: when an unknown connection's first packet came. Also lb_conn_key_returned. */
+	LB_CONN_MISSED = LB_CONN_REPLY,
 	/* A one-way connection that its server may have reset unseen. It is not active until its client's next packet. */
 	LB_CONN_DORMANT = LB_CONN_FIN_SERVER,
 	/* UDP has other uses for TCP's states. The reply's entry counts the requests without a reply, and stays at 7. */

@@ -129,7 +129,7 @@ lb_cold int lb_track_need_of(struct lb_env *env, const struct lb_directed *d, ui
 
 		if (word & LB_CONN_LOCAL)
 			return LB_NEEDS_NOTE;
-		if (lb_awaits_later_connection(env, word, tcp_flags))
+		if (tcp_flags & LB_TCP_SYN ? lb_may_be_superseded(env, word) : lb_awaits_later_connection(env, word, tcp_flags))
 			return LB_NEEDS_TRACK;
 		if (lb_track_closes(&d->flow.conn, tcp_flags, options) || lb_track_judges(&d->flow.conn, tcp_flags, options))
 			return LB_NEEDS_TRACK;
@@ -256,9 +256,14 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 		return lb_direct_note(env, d, 0) ? LB_DIRECT_TO_SERVER : lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (!lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
+	reply = d->flow.conn.word & LB_CONN_REPLY;
+	if (!reply && d->opening && lb_syn_is_first_since_handover(env, d)) {
+		lb_conn_remove(env, d->flow.index, d->flow.conn.word);
+		d->state = lb_direct_state(LB_TCP_SYN, 0);
+		return LB_DIRECT_OPEN;
+	}
 	if (lb_awaits_later_connection(env, d->flow.conn.word, d->segment.numbers.flags))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
-	reply = d->flow.conn.word & LB_CONN_REPLY;
 	if (reply && lb_node_port_is_in_doubt(d->flow.conn.word, d->segment.tcp[LB_TCP_FLAGS]) && lb_node_port_cedes(env, hook, d))
 		return LB_DIRECT_LEAVE;
 	if (lb_track_is_refusal(d->flow.conn.word, d->segment.numbers.flags) && lb_refusal_hide(env, d))
@@ -290,6 +295,8 @@ lb_inline int lb_direct_decide(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_
 {
 	if (action == LB_DIRECT_TRACK)
 		action = lb_track(env, hook, d);
+	if (action == LB_DIRECT_OPEN && d->opening)
+		lb_syn_is_first_since_handover(env, d);
 	d->repeat = LB_REPEAT_NO;
 	return action == LB_DIRECT_OPEN ? lb_open(env, hook, d) : action;
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * Random histories of a handover, while clients connect again and again from the same ports. The successor's copies are then those
+ * Random histories of handovers, while clients connect again and again from the same ports. The successor's entries are then those
  * of earlier connections. The model's sockets reset a segment that is not theirs, and repeat one that is lost. No connection may be
  * reset or hang. FL_SEED, FL_ROUNDS.
  */
@@ -113,15 +113,16 @@ static void run_traffic(uint32_t node, uint32_t ms)
 	}
 }
 
-static void hand_over(void)
+static void hand_over(uint32_t from, uint32_t to)
 {
-	struct lb_director *successor = director_of(SUCCESSOR);
+	struct lb_director *successor = director_of(to);
 
-	successor->took_over = (uint16_t)(all.at[SUCCESSOR].bed->env.now_ns >> LB_TICK_SHIFT);
+	successor->took_over = (uint16_t)(all.at[to].bed->env.now_ns >> LB_TICK_SHIFT);
 	successor->defers = LB_DEFERS_TO_COPIES;
-	run_traffic(SUCCESSOR, below(300));
-	copies_scan(&all.at[FORMER].copies, COPIES_LAST);
-	run_traffic(SUCCESSOR, PEERS_DELAY_MS + PEERS_STEP_MS);
+	director_of(from)->defers = LB_DEFERS_TO_HOLDER;
+	run_traffic(to, below(300));
+	copies_scan(&all.at[from].copies, COPIES_LAST);
+	run_traffic(to, PEERS_DELAY_MS + PEERS_STEP_MS);
 	successor->defers = 0;
 }
 
@@ -148,8 +149,14 @@ static void run(bool ipv6, uint8_t scheduler)
 		connections[i].client = (struct ends){bed_mapped(BED_CLIENT(1)), bed_mapped(BED_VIP), (uint16_t)(1 + i), BED_PORT};
 		begin(&connections[i]);
 	}
-	run_traffic(FORMER, 1000 + below(2000));
-	hand_over();
+	if (below(2)) { /* the addresses return at once, and the successor still has flows of its own */
+		run_traffic(SUCCESSOR, 1000 + below(2000));
+		hand_over(SUCCESSOR, FORMER);
+		run_traffic(FORMER, below(300));
+	} else {
+		run_traffic(FORMER, 1000 + below(2000));
+	}
+	hand_over(FORMER, SUCCESSOR);
 	check_standby();
 	for (uint32_t node = 0; node < NODES; node++)
 		peers_power_off(&all, node);
