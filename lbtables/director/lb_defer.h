@@ -14,7 +14,7 @@
  * Until then, a connection that it knows may also have ended, and a later one may have its client's port or its source port. The
  * successor would send that one's segments to the wrong socket, whose reset ends it. So it drops the segments of closed
  * connections and the resets that answer a stray segment. The last copies then replace the stale entries. But a client's first SYN
- * begins a new flow whatever it finds, and the last copies are those of its earlier connections (lbtables/copies/import.c).
+ * replaces an open one, and the last copies are those of its earlier connections (lbtables/copies/import.c).
  *
  * An inner link has no NIC, and leads to containers, guests or a VPN. A standby's kernel forwards its packets to the holder,
  * and may masquerade them. The holder leaves them to its kernel too, which routes them back into the data plane. So a container is
@@ -115,19 +115,29 @@ lb_cold int lb_may_be_superseded(struct lb_env *env, uint64_t word)
 	return !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY | LB_CONN_LOCAL)) && (lb_conn_options(env, word) & LB_POOL_BY_ARP);
 }
 
-/* For a client's SYN, with d->ring. At a handover it leaves an entry with lb_conn_key_returned. 1: there was none yet. */
-lb_cold int lb_syn_is_first_since_handover(struct lb_env *env, struct lb_directed *d)
+/* Has d->flow's client opened a flow here since the handover? It leaves the key in d->other. */
+lb_cold int lb_client_has_returned(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director)
+		return 0;
+	lb_conn_key_returned(director, &d->flow.conn, &d->other.conn);
+	return lb_conn_find(env, &d->other);
+}
+
+/* For a SYN that opens a flow, with d->ring. */
+lb_cold int lb_client_note_return(struct lb_env *env, struct lb_directed *d)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 
 	if (!director || !lb_is_amid_handover(env, director) || !(lb_ring_options(env, d->ring) & LB_POOL_BY_ARP))
 		return 0;
-	lb_conn_key_returned(director, &d->flow.conn, &d->other.conn);
-	if (lb_conn_find(env, &d->other))
+	if (lb_client_has_returned(env, d))
 		return 0;
 	d->other.conn.to_addrs = d->other.conn.to_ports = 0;
 	d->other.conn.word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
-	return lb_conn_insert(env, &d->other) == LB_CLAIMED;
+	return lb_conn_insert(env, &d->other);
 }
 
 /* For a segment that has found the entry with this word. The reset that answers a stray ACK has none itself. */

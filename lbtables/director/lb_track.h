@@ -257,7 +257,9 @@ lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *
 	if (!lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	reply = d->flow.conn.word & LB_CONN_REPLY;
-	if (!reply && d->opening && lb_syn_is_first_since_handover(env, d)) {
+	if (!reply && d->opening && lb_may_be_superseded(env, d->flow.conn.word) && !lb_client_has_returned(env, d)) {
+		if (!(d->flow.conn.word & LB_CONN_ESTABLISHED)) /* the SYN may be a repetition, whose SYN-ACK is on its way */
+			return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 		lb_conn_remove(env, d->flow.index, d->flow.conn.word);
 		d->state = lb_direct_state(LB_TCP_SYN, 0);
 		return LB_DIRECT_OPEN;
@@ -296,7 +298,7 @@ lb_inline int lb_direct_decide(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_
 	if (action == LB_DIRECT_TRACK)
 		action = lb_track(env, hook, d);
 	if (action == LB_DIRECT_OPEN && d->opening)
-		lb_syn_is_first_since_handover(env, d);
+		lb_client_note_return(env, d);
 	d->repeat = LB_REPEAT_NO;
 	return action == LB_DIRECT_OPEN ? lb_open(env, hook, d) : action;
 }

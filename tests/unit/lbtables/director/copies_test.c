@@ -317,6 +317,25 @@ static void take_over_a_udp_flow(bool is_answered)
 	take_over();
 }
 
+/* Client and server both repeat after a second. The client accepts the SYN-ACK when its second SYN has left. */
+static void a_repeated_syn_keeps_its_handshake_at_a_handover(void **state)
+{
+	struct outcome request, ack;
+
+	(void)state;
+	announce_by_arp();
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	request = bed_request(bed, client(0), TCP_SYN);
+	copies_scan(&all.at[A].copies, COPIES_LAST);
+	settle_and_use(B);
+	take_over();
+	assert_int_equal(bed_reply(bed, &request, TCP_SYN | TCP_ACK).action, LB_DIRECT_TO_CLIENT);
+	bed_request(bed, client(0), TCP_SYN);
+	ack = bed_request(bed, client(0), TCP_ACK);
+	assert_int_equal(ack.action, LB_DIRECT_TO_SERVER);
+	assert_true(tuple_equals(ack.tuple, request.tuple));
+}
+
 /* The former holder may have given its source port to another client. */
 static void a_successor_passes_nothing_of_a_closed_connection_before_the_last_copies(void **state)
 {
@@ -621,6 +640,7 @@ int main(void)
 	    PAIR(a_standby_relays_a_known_reply_to_a_source_that_has_moved),
 	    PAIR(a_standby_translates_a_reply_to_its_own_address),
 	    PAIR(a_standby_translates_the_reply_of_a_nat_server),
+	    PAIR(a_repeated_syn_keeps_its_handshake_at_a_handover),
 	    PAIR(a_successor_passes_nothing_of_a_closed_connection_before_the_last_copies),
 	    PAIR(a_successor_opens_the_udp_flows_of_servers_that_never_reply),
 	    PAIR(a_successor_opens_no_udp_flow_before_the_last_copies),
