@@ -3,6 +3,10 @@
 
 #include <arpa/nameser.h>
 #include <string.h>
+#include <sys/param.h>
+
+/* The kernel repeats a SYN after a second (RFC 6298), and its timer may be 0.1 s late. A check should outlive one lost frame. */
+enum { SYN_REPEATED_MS = 1000, REPEATED_SYN_ANSWERED_MS = 1200 };
 
 const char *const check_type_names[CHECK_TYPES + 1] = {
     [CHECK_NONE] = "none", [CHECK_TCP] = "tcp", [CHECK_HTTP] = "http",       [CHECK_HTTPS] = "https",
@@ -17,7 +21,9 @@ void check_statuses_add(struct check_request *request, unsigned int first, unsig
 
 uint32_t check_default_timeout_ms(uint32_t interval_ms)
 {
-	return interval_ms / 2 < CHECK_TIMEOUT_MS_DEFAULT_MAX ? interval_ms / 2 : CHECK_TIMEOUT_MS_DEFAULT_MAX;
+	const uint32_t half_ms = MIN(interval_ms / 2, CHECK_TIMEOUT_MS_DEFAULT_MAX);
+
+	return half_ms >= SYN_REPEATED_MS ? MAX(half_ms, REPEATED_SYN_ANSWERED_MS) : half_ms;
 }
 
 void check_spec_init(struct check_spec *spec, enum check_type type)

@@ -12,6 +12,14 @@ from lab.servers import ECHO, VIP, VIP6, service
 
 TCP = {"type": "tcp", **QUICK_CHECK}
 SOURCE = "10.99.0.77"
+FIRST_SYN_IS_LOST = """table inet lossy {
+    set seen { typeof tcp sequence; flags dynamic; }
+    chain in {
+        type filter hook input priority 0
+        tcp flags syn tcp sequence @seen accept
+        tcp flags syn add @seen { tcp sequence } drop
+    }
+}"""
 
 
 class CheckWaysTest(Premises, unittest.TestCase):
@@ -26,6 +34,13 @@ class CheckWaysTest(Premises, unittest.TestCase):
         self.wait_health("up", self.one.ip6)
         self.wait_served(shared, within=WAIT_S)
         self.wait_served(shared, port=81)
+
+    def test_check_with_the_defaults_outlives_a_lost_syn(self):
+        self.one.run(["nft", "-f", "-"], input=FIRST_SYN_IS_LOST)
+        self.addCleanup(self.one.run, "nft delete table inet lossy")
+        for kind in "tcp", "http":
+            self.serve([service(kind, 80, 80, [self.one], check={"type": kind})])
+            self.wait_health("up", self.one.ip)
 
     def check_source(self, **keys):
         self.add(self.node, "address", f"{SOURCE}/24 dev eth0")

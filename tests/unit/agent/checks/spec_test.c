@@ -16,7 +16,7 @@ static void defaults_are_those_of_the_manual(void **state)
 
 	(void)state;
 	assert_int_equal(http->timing.interval_ms, 2000);
-	assert_int_equal(http->timing.timeout_ms, 1000);
+	assert_int_equal(http->timing.timeout_ms, 1200);
 	assert_int_equal(http->timing.rise, 2);
 	assert_int_equal(http->timing.fall, 3);
 	for (long status = -1; status < 1000; status++)
