@@ -24,7 +24,27 @@
 enum {
 	LB_COLLISIONS_A_RESET = 256, /* about the root of 67,000, so that both kinds of error are as rare */
 	LB_REFUSAL_SHIFT = 1 << 30,  /* of the acknowledged number, which no client accepts then */
+	LB_COLLISION_WAYS = 4,
 };
+
+lb_inline int32_t lb_collision_age(const struct lb_collision *c, uint32_t now)
+{
+	return (int32_t)(now - lb_read_once32(&c->tick));
+}
+
+/* The place with this tag, or else the oldest of the set. */
+lb_inline struct lb_collision *lb_collision_in_set(struct lb_collision *set, uint32_t tag, uint32_t now)
+{
+	struct lb_collision *oldest = set;
+
+	for (uint32_t way = 0; way < LB_COLLISION_WAYS; way++) {
+		if (lb_read_once32(&set[way].tag) == tag)
+			return &set[way];
+		if (lb_collision_age(&set[way], now) > lb_collision_age(oldest, now))
+			oldest = &set[way];
+	}
+	return oldest;
+}
 
 /* The place for the sender of d->flow's reply, or NULL. It may be another sender's, with another tag than *tag. */
 lb_inline struct lb_collision *lb_collision_of(struct lb_env *env, const struct lb_directed *d, uint32_t *tag)
@@ -37,12 +57,7 @@ lb_inline struct lb_collision *lb_collision_of(struct lb_env *env, const struct 
 		return (struct lb_collision *)0;
 	hash = lb_flow_hash_words(director->secret, (uint32_t)d->flow.conn.addrs, (uint16_t)d->flow.conn.ports);
 	*tag = (uint32_t)(hash >> 32);
-	return &state->collisions[hash % LB_COLLISIONS];
-}
-
-lb_inline int32_t lb_collision_age(const struct lb_collision *c, uint32_t now)
-{
-	return (int32_t)(now - lb_read_once32(&c->tick));
+	return lb_collision_in_set(&state->collisions[hash & (LB_COLLISIONS - LB_COLLISION_WAYS)], *tag, d->now);
 }
 
 /* The address and port of the client, folded, from the entry for replies. */
@@ -60,7 +75,7 @@ lb_cold int lb_refusal_note_collision(struct lb_env *env, struct lb_directed *d)
 	if (!c || lb_lease_has_sent(env, d))
 		return 0;
 	owed = lb_read_once32(&c->owed);
-	if (owed) /* senders that share the place share this count */
+	if (owed) /* a sender that takes another's place takes this count too */
 		lb_write_once32(&c->owed, lb_collision_age(c, d->now) < LB_TICKS_REST ? owed - 1 : 0);
 	lb_write_once32(&c->tag, tag);
 	lb_write_once32(&c->tick, d->now);

@@ -212,14 +212,35 @@ static void repeated_syn_is_in_doubt_only_while_others_collide(void **state)
 	assert_false(is_refused(begin(3)));
 }
 
-static void other_port_in_the_place_keeps_its_count(void **state)
+/* Hides a reset, and returns the place of its sender, which then is another one's. */
+static struct lb_collision *hide_for_other_port(void)
 {
-	(void)state;
+	struct lb_collision *place = bed->tables.director.state->collisions;
+
 	serve_ports("1", 100);
 	collide(1);
 	assert_false(is_refused(begin(2)));
+	while (!place->owed)
+		place++;
+	place->tag ^= 1;
+	return place;
+}
+
+static void other_port_with_the_same_hash_has_its_own_count(void **state)
+{
+	(void)state;
+	hide_for_other_port();
+	collide(3);
+	assert_false(is_refused(begin(4)));
+}
+
+static void port_that_takes_a_place_takes_its_count(void **state)
+{
+	const struct lb_collision other = *hide_for_other_port();
+
+	(void)state;
 	for (uint32_t i = 0; i < LB_COLLISIONS; i++)
-		bed->tables.director.state->collisions[i].tag ^= 1;
+		bed->tables.director.state->collisions[i] = other;
 	collide(3);
 	assert_true(is_refused(begin(4)));
 }
@@ -380,7 +401,8 @@ int main(void)
 	    CASE(one_reset_is_hidden_for_256_collisions),
 	    CASE(client_that_has_collided_is_refused_at_once),
 	    CASE(repeated_syn_is_in_doubt_only_while_others_collide),
-	    CASE(other_port_in_the_place_keeps_its_count),
+	    CASE(other_port_with_the_same_hash_has_its_own_count),
+	    CASE(port_that_takes_a_place_takes_its_count),
 	    CASE(time_wait_puts_no_reset_in_doubt),
 	    CASE(server_without_a_port_passes_the_syn_on),
 	    CASE(service_has_its_own_timeouts),
