@@ -135,9 +135,7 @@ lb_cold int lb_client_note_return(struct lb_env *env, struct lb_directed *d)
 		return 0;
 	if (lb_client_has_returned(env, d))
 		return 0;
-	d->other.conn.to_addrs = d->other.conn.to_ports = 0;
-	d->other.conn.word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
-	return lb_conn_insert(env, &d->other);
+	return lb_open_note_time(env, d);
 }
 
 /* For a segment that has found the entry with this word. The reset that answers a stray ACK has none itself. */

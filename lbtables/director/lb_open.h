@@ -334,7 +334,15 @@ lb_inline int lb_open_choose(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_OPEN;
 }
 
-/* May a peer still send the copy of this unknown connection? The note of its first packet gives way like a half-open flow. */
+/* Inserts an entry with the key in d->other that holds only the time. It gives way like a half-open flow. */
+lb_inline int lb_open_note_time(struct lb_env *env, struct lb_directed *d)
+{
+	d->other.conn.to_addrs = d->other.conn.to_ports = 0;
+	d->other.conn.word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
+	return lb_conn_insert(env, &d->other);
+}
+
+/* May a peer still send the copy of this unknown connection? */
 lb_cold int lb_open_awaits_copy(struct lb_env *env, struct lb_directed *d)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
@@ -347,9 +355,7 @@ lb_cold int lb_open_awaits_copy(struct lb_env *env, struct lb_directed *d)
 	d->other.conn.word = LB_CONN_MISSED;
 	if (lb_conn_find(env, &d->other))
 		return lb_conn_idle(d->other.conn.word, d->now) < LB_TICKS_COPY;
-	d->other.conn.to_addrs = d->other.conn.to_ports = 0;
-	d->other.conn.word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
-	return lb_conn_insert(env, &d->other) != LB_CLAIM_FULL;
+	return lb_open_note_time(env, d) != LB_CLAIM_FULL;
 }
 
 /*
