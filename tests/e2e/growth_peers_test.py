@@ -3,6 +3,7 @@
 """The kernel memory of a pair and of a cluster's node, and what a growth of their tables must spare."""
 import json
 import os
+import signal
 import unittest
 
 from balancers import Cluster
@@ -14,6 +15,7 @@ from lasting_counters import METRICS, Counters
 from premises import WAIT_S, Premises
 from support import wait_for
 from lab import bundle, image, releases
+from lab.announced import announced
 from lab.connections import Connections
 from lab.kernel_memory import KernelMemory, entries
 from lab.members import START_S, make_members
@@ -96,6 +98,16 @@ class PairTest(Forging, unittest.TestCase):
         self.lines.open([FRONT], 10)
         wait_for(lambda: has_full_table(self.second), START_S, "it ends")
         self.lines.open([FRONT], 10)
+        self.judge({"lines": self.lines})
+
+    def test_holder_that_stops_while_the_tables_grow_hands_over(self):
+        self.wait_copied()
+        self.talk(0, SYN, FIRST_ENTRIES // 3)
+        wait_for(lambda: entries(self.first, "fl_conns") == FULL_ENTRIES, START_S, "the holder's growth begins")
+        self.lines.open([FRONT], 10)
+        self.first.daemon.kill(signal.SIGTERM)
+        self.assertEqual(announced(self.second)[FRONT]["state"], "holder")
+        self.cut_power(self.first)
         self.judge({"lines": self.lines})
 
 
