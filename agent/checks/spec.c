@@ -19,11 +19,22 @@ void check_statuses_add(struct check_request *request, unsigned int first, unsig
 		request->statuses[status / 8] |= (uint8_t)(1 << status % 8);
 }
 
+static uint32_t half_of(uint32_t interval_ms)
+{
+	return MIN(interval_ms / 2, CHECK_TIMEOUT_MS_DEFAULT_MAX);
+}
+
 uint32_t check_default_timeout_ms(uint32_t interval_ms)
 {
-	const uint32_t half_ms = MIN(interval_ms / 2, CHECK_TIMEOUT_MS_DEFAULT_MAX);
+	const uint32_t half_ms = half_of(interval_ms);
 
 	return half_ms >= SYN_REPEATED_MS ? MAX(half_ms, REPEATED_SYN_ANSWERED_MS) : half_ms;
+}
+
+bool check_timeout_follows_interval(const struct check_timing *timing)
+{
+	return timing->timeout_ms == check_default_timeout_ms(timing->interval_ms) ||
+	       timing->timeout_ms == half_of(timing->interval_ms);
 }
 
 void check_spec_init(struct check_spec *spec, enum check_type type)

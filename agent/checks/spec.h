@@ -30,7 +30,7 @@ enum {
 	CHECK_INTERVAL_MS_DEFAULT = 2000,
 	CHECK_INTERVAL_MS_MAX = 3600 * 1000,
 	CHECK_TIMEOUT_MS_MIN = 10,
-	CHECK_TIMEOUT_MS_DEFAULT_MAX = 5000, /* the default is half the interval, up to this */
+	CHECK_TIMEOUT_MS_DEFAULT_MAX = 5000, /* the default is about half the interval, up to this */
 	CHECK_RISE_DEFAULT = 2,
 	CHECK_FALL_DEFAULT = 3,
 	CHECK_STREAK_MAX = 100,
@@ -109,6 +109,8 @@ void check_statuses_add(struct check_request *request, unsigned int first, unsig
 /* The defaults of a type. */
 void check_spec_init(struct check_spec *spec, enum check_type type);
 uint32_t check_default_timeout_ms(uint32_t interval_ms);
+/* Does a server's own interval replace this timeout of its service? Stored files rely on it for half of the interval. */
+bool check_timeout_follows_interval(const struct check_timing *timing);
 
 /* Appends a string with its NUL. False: it does not fit. */
 bool check_bytes_add_string(struct check_bytes *list, const char *text);

@@ -86,7 +86,7 @@ static bool consists_of(const char *text, const char *characters)
 static int read_interval(const struct json_place *place, struct check_spec *spec)
 {
 	struct check_timing *timing = &spec->timing;
-	const bool follows = timing->timeout_ms == check_default_timeout_ms(timing->interval_ms);
+	const bool follows = check_timeout_follows_interval(timing);
 	int rc = read_duration(place, CHECK_INTERVAL_MS_MIN, &timing->interval_ms);
 
 	if (follows)

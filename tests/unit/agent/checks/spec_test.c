@@ -34,6 +34,8 @@ static void a_backend_changes_keys_or_replaces_the_check(void **state)
 	     "{'type':'http','path':'/x','rise':5,'port':81}"},
 	    {"{'type':'http','path':'/x','rise':5}", "{'type':'tcp'}", "{'type':'tcp'}"},
 	    {"{'type':'tcp'}", "{'interval':'500ms'}", "{'type':'tcp','interval':'0.5s'}"},
+	    {"{'type':'tcp','timeout':'1s'}", "{'interval':'500ms'}", "{'type':'tcp','interval':'0.5s'}"},
+	    {"{'type':'tcp','timeout':'1s'}", "{'interval':'9s'}", "{'type':'tcp','interval':'9s'}"},
 	    {"{'type':'tcp','timeout':'300ms'}", "{'interval':'9s'}", "{'type':'tcp','interval':'9s','timeout':'300ms'}"},
 	    {"{'type':'https','ca':'/ca.pem'}", "{'verify':false}", "{'type':'https'}"},
 	    {"{'type':'udp','send':'long text'}", "{'send_hex':'4a4B'}", "{'type':'udp','send':'JK'}"},
