@@ -288,7 +288,7 @@ async def closed_ports_rest(service):
     """
     clients = [service.new_client() for _ in range(STREAK)]
     closed = await _source_ports(service, clients, [CLIENT_PORT])
-    await asyncio.sleep(2 * TICK_S)
+    await asyncio.sleep(4 * TICK_S)  # where nodes copy flows, any client that returns within three ticks keeps its port
     return await _source_ports(service, clients, [CLIENT_PORT]) == closed
 
 
