@@ -96,14 +96,20 @@ static bool has_returned(const struct import *i, const struct entry *e)
 	return entry_find(&env, key, &found);
 }
 
-/* Is it a connection that this node has forwarded, before another node got its address? */
+/* Has this node forwarded the connection's last packet, as the holder of its address? */
+static bool is_forwarded_here(const struct import *i, const struct entry *e)
+{
+	return moves_by_arp(i->copies, e->conn.word) && !notes_origin(i->copies, e);
+}
+
+/* Has another node got the address since then? */
 static bool is_of_earlier_term(const struct import *i, const struct entry *e)
 {
 	const uint32_t shift = e->conn.word & LB_CONN_CLIENT6 ? LB_DEFERS_IPV6_SHIFT : 0;
 
 	if (!(LB_ONCE(i->env.tables->director->defers) >> shift & LB_DEFERS_TO_HOLDER))
 		return false;
-	return moves_by_arp(i->copies, e->conn.word) && !notes_origin(i->copies, e);
+	return is_forwarded_here(i, e);
 }
 
 static const struct lb_server *server_of(const struct import *i, const struct entry *e)
@@ -146,11 +152,12 @@ static bool has_lower_server(const struct copy *copy, const struct lb_server *ot
  *   any                any     the copy must move                                  the held one
  *   NEW, OWN, UPDATE   any     at a handover: the held one is from before it       the copy
  *   any                older   any                                                 the held one
- *   NEW, OWN, UPDATE   any     a standby's own, and the copy is not closed         the copy
+ *   NEW, OWN           any     a standby's own, and the copy is not closed         the copy
  *   any                any     the held one is closed, or as this sender left it   the copy
  *   any                any     only the copy is half-open                          the held one
  *   any                later   any                                                 the copy
  *   any                same    the copy is closed                                  the held one
+ *   RELAYED            same    the held one is the holder's own                    the held one
  *   any                same    one has got further                                 that one
  *   any                same    bindings                                            the lower server, so that both nodes agree
  *   NEW, OWN, UPDATE   same    the held one is a third node's                      the copy
@@ -168,7 +175,7 @@ static bool wins(const struct import *i, const struct entry *held)
 		return true;
 	if (lead <= -LATER)
 		return false;
-	if (i->copy->role <= COPY_UPDATE && is_of_earlier_term(i, held) && !is_closed(i->in.conn.word))
+	if (i->copy->role <= COPY_OWN && is_of_earlier_term(i, held) && !is_closed(i->in.conn.word))
 		return true;
 	if (is_senders(i, held) || is_closed(held->conn.word))
 		return true;
@@ -178,6 +185,8 @@ static bool wins(const struct import *i, const struct entry *held)
 		return true;
 	if (is_closed(i->in.conn.word))
 		return false;
+	if (i->copy->role == COPY_RELAYED && is_forwarded_here(i, held) && !is_of_earlier_term(i, held))
+		return false;
 	if (progress_of(&i->in) != progress_of(held))
 		return progress_of(&i->in) > progress_of(held);
 	if (held->conn.word & LB_CONN_BINDING)
@@ -185,9 +194,11 @@ static bool wins(const struct import *i, const struct entry *held)
 	return i->copy->role <= COPY_UPDATE && notes_origin(i->copies, held);
 }
 
-/* Is the copy that of a connection which has followed the held, closed one? */
+/* Is the copy that of a connection which has followed the held one? With nat, both may have the same translation. */
 static bool reopens(const struct import *i, const struct entry *held)
 {
+	if (i->copy->role == COPY_NEW && is_of_earlier_term(i, held))
+		return true;
 	if (!is_closed(held->conn.word) || (i->copy->flags & LB_CONN_CLOSING))
 		return false;
 	if (notes_origin(i->copies, held))
@@ -240,9 +251,9 @@ static bool take_state(struct import *i, struct entry *held, uint32_t state, boo
 	if (has_told && is_closed(held->conn.word))
 		relay(i->copies, held);
 	if (stays_own) /* the next scan sends the states that the sender lacks */
-		notes_share(i->copies, &i->in, 0);
+		notes_import(i->copies, &i->in, 0);
 	else
-		notes_share(i->copies, held, i->origin);
+		notes_import(i->copies, held, i->origin);
 	return true;
 }
 
@@ -266,6 +277,7 @@ static bool add_states(struct import *i, struct entry *held)
  *   RETURNED       any     any                             no other
  *   any            older   any                             no other
  *   any            any     as this sender left it          the copy's
+ *   NEW            any     a standby's own                 the copy's
  *   NEW            any     closed, the copy not closing    the copy's
  *   OWN, RELAYED   any     the same, and a third node's    the copy's
  *   any            later   closed                          the copy's
@@ -319,7 +331,7 @@ static enum copy_result add(struct import *i)
 		return COPY_FULL;
 	}
 	set_flow(&i->env, &e, i->in.conn.word >> 32, with_silence(i, state_of(e.conn.word)));
-	notes_share(i->copies, &e, i->origin);
+	notes_import(i->copies, &e, i->origin);
 	return COPY_TAKEN;
 }
 
@@ -416,8 +428,13 @@ enum copy_result copies_import(struct copies *c, const struct copy *copy, uint32
 	else
 		result = copy_decode(c, copy, age_ms, &i.in);
 	note_replies(&i);
-	if (!lb_conn_server(i.in.conn.word) || has_returned(&i, &i.in)) /* nothing is left to merge */
+	if (!lb_conn_server(i.in.conn.word)) /* nothing is left to merge */
 		return result;
+	if (has_returned(&i, &i.in)) {
+		if (!is_closed(i.in.conn.word))
+			notes_send_end(c, &i.in);
+		return result;
+	}
 	for (int tries = 0; tries < LB_CONN_TRIES; tries++)
 		if (merge(&i, &result))
 			break;

@@ -96,12 +96,15 @@ void copy_add_handshake(struct lb_env *env, const struct copy *copy, const struc
 struct copy_note *notes_find(const struct copies *c, const struct entry *e);
 /* 0: this node has seen a packet of it since the last copy. */
 uint32_t notes_origin(const struct copies *c, const struct entry *e);
-void notes_share(struct copies *c, const struct entry *e, uint32_t origin);
+/* After a peer's copy. origin 0: the flow stays this node's own. */
+void notes_import(struct copies *c, const struct entry *e, uint32_t origin);
 /* Shares it as this node's own. */
 bool notes_send(struct copies *c, const struct entry *e, enum copy_role role);
 bool notes_export_ended(const struct copies *c, uint32_t index, struct copy *copy);
 /* The noted flow has left its entry. */
 void notes_retire(struct copies *c, uint32_t index, bool by_import);
+/* Tells the peers that a connection which they have from another node has closed. */
+void notes_send_end(struct copies *c, const struct entry *e);
 /* For a flow that the table lacks. It may have ended here since the last scan, and a stale copy of it must not hide that. */
 void notes_retire_flow(struct copies *c, const struct entry *e);
 #endif

@@ -5,6 +5,8 @@
 
 #include "lbtables/copies/internal.h"
 
+enum { CLOSED_UNSEEN = COPY_OPENED | LB_CONN_RESET };
+
 struct copy_note *notes_find(const struct copies *c, const struct entry *e)
 {
 	struct copy_note *note;
@@ -26,10 +28,15 @@ uint32_t notes_origin(const struct copies *c, const struct entry *e)
 	return note->origin;
 }
 
+static struct copy_key key_of(const struct entry *e, uint16_t flags)
+{
+	return (struct copy_key){e->conn.addrs, e->conn.ports, (uint16_t)e->conn.to_ports,
+				 (uint16_t)((e->conn.word & (LB_CONN_KIND | LB_CONN_CLIENT6)) | flags)};
+}
+
 static void save_key(struct copies *c, const struct entry *e, uint16_t flags)
 {
-	c->keys[e->index] = (struct copy_key){e->conn.addrs, e->conn.ports, (uint16_t)e->conn.to_ports,
-					      (uint16_t)((e->conn.word & (LB_CONN_KIND | LB_CONN_CLIENT6)) | flags)};
+	c->keys[e->index] = key_of(e, flags);
 	if (e->conn.word & LB_CONN_CLIENT6)
 		c->clients6[e->index] = e->whole.client;
 }
@@ -52,16 +59,22 @@ static struct entry entry_of(struct copy_ended e)
 			      .whole.client = e.client6};
 }
 
+/* COPY_GONE has only the source port to tell a later flow with the same key from the ended one. */
+static bool would_name(const struct copy *gone, const struct entry *later)
+{
+	return (uint16_t)gone->to_ports == (uint16_t)later->conn.to_ports;
+}
+
 bool notes_export_ended(const struct copies *c, uint32_t index, struct copy *copy)
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	struct entry e = entry_of(c->ended[index]);
 
 	*copy = copy_of_key(c, &e);
-	return !entry_find(&env, e, &e) || notes_origin(c, &e);
+	return !entry_find(&env, e, &e) || notes_origin(c, &e) || !would_name(copy, &e);
 }
 
-/* COPY_GONE cannot tell a later flow with the same key from the old one. So that flow is sent instead, and replaces it. */
+/* A later flow with the same key is sent too. If it has closed by now, it does not replace the old one at the peers. */
 static void send_gone(struct copies *c, struct copy_note note, struct copy_ended ended)
 {
 	struct lb_env env = {.tables = &c->tables->director};
@@ -75,7 +88,8 @@ static void send_gone(struct copies *c, struct copy_note note, struct copy_ended
 	if (entry_find(&env, e, &e)) {
 		if (!notes_find(c, &e))
 			notes_send(c, &e, COPY_NEW);
-		return;
+		if (would_name(&copy, &e))
+			return;
 	}
 	if (!note.origin && (ended.key.flags & KEY_IMPORTED) && (ended.key.flags & LB_CONN_CLOSING))
 		c->ended[c->ended_count++ % COPIES_ENDED_MAX] = ended;
@@ -91,23 +105,44 @@ static bool has_closed_unseen(const struct copies *c, const struct copy_ended *e
 	return was_open && idle < c->least_ticks;
 }
 
-void notes_retire(struct copies *c, uint32_t index, bool by_import)
+/* Has its client connected again through this node? That ends even a handshake, which may have gone on here since the last scan. */
+static bool is_replaced(const struct copies *c, const struct copy_ended *ended)
 {
-	struct copy_note note = c->notes->at[index];
-	struct copy_ended ended;
+	struct lb_env env = {.tables = &c->tables->director};
+	struct entry later;
 
-	c->notes->at[index] = (struct copy_note){0};
-	if (!note.is_shared)
-		return;
-	ended = recall(c, note, c->keys[index], &c->clients6[index]);
+	if ((ended->key.flags & LB_CONN_CLOSING) || !entry_find(&env, entry_of(*ended), &later))
+		return false;
+	return moves_by_arp(c, later.conn.word) && !notes_origin(c, &later);
+}
+
+static void retire(struct copies *c, struct copy_note note, struct copy_ended ended, bool by_import)
+{
 	if (by_import) {
 		ended.key.flags &= (uint16_t)~COPY_STATES;
-	} else if (has_closed_unseen(c, &ended)) {
-		ended.key.flags |= LB_CONN_RESET;
+	} else if (has_closed_unseen(c, &ended) || is_replaced(c, &ended)) {
+		ended.key.flags |= CLOSED_UNSEEN;
 		ended.tick = c->now_ns >> LB_TICK_SHIFT;
 		note.origin = 0;
 	}
 	send_gone(c, note, ended);
+}
+
+void notes_retire(struct copies *c, uint32_t index, bool by_import)
+{
+	const struct copy_note note = c->notes->at[index];
+
+	c->notes->at[index] = (struct copy_note){0};
+	if (note.is_shared)
+		retire(c, note, recall(c, note, c->keys[index], &c->clients6[index]), by_import);
+}
+
+void notes_send_end(struct copies *c, const struct entry *e)
+{
+	struct copy_ended ended = {key_of(e, KEY_IMPORTED | CLOSED_UNSEEN), e->whole.client, c->now_ns >> LB_TICK_SHIFT};
+
+	if (c->notes)
+		send_gone(c, (struct copy_note){0}, ended);
 }
 
 void notes_retire_flow(struct copies *c, const struct entry *e)
@@ -124,21 +159,45 @@ void notes_retire_flow(struct copies *c, const struct entry *e)
 	}
 }
 
-void notes_share(struct copies *c, const struct entry *e, uint32_t origin)
+static void write_note(struct copies *c, const struct entry *e, uint32_t origin, bool is_relayed)
 {
 	struct copy_note note = note_for(&e->conn);
 
-	if (!c->notes)
-		return;
-	if (!notes_find(c, e))
-		notes_retire(c, e->index, false);
-	if (origin || !notes_find(c, e))
-		save_key(c, e, origin ? KEY_IMPORTED : 0);
 	note.is_shared = true;
-	note.is_relayed = c->notes->at[e->index].is_relayed;
+	note.is_relayed = is_relayed;
 	note.is_ignored = lb_conn_awaits_ack(e->conn.word);
 	note.origin = origin % COPIES_ORIGINS;
 	c->notes->at[e->index] = note;
+}
+
+/* The entry's former flow is retired last. It may have e's key, and send_gone would take an unnoted e for this node's own. */
+static void replace_note(struct copies *c, const struct entry *e, uint32_t origin)
+{
+	const struct copy_note former = c->notes->at[e->index];
+	const struct copy_ended ended = recall(c, former, c->keys[e->index], &c->clients6[e->index]);
+
+	save_key(c, e, 0);
+	write_note(c, e, origin, false);
+	if (former.is_shared)
+		retire(c, former, ended, false);
+}
+
+static void share(struct copies *c, const struct entry *e, uint32_t origin)
+{
+	const struct copy_note *note = notes_find(c, e);
+
+	if (note)
+		write_note(c, e, origin, note->is_relayed);
+	else
+		replace_note(c, e, origin);
+}
+
+void notes_import(struct copies *c, const struct entry *e, uint32_t origin)
+{
+	if (!c->notes)
+		return;
+	share(c, e, origin);
+	save_key(c, e, KEY_IMPORTED);
 }
 
 bool notes_send(struct copies *c, const struct entry *e, enum copy_role role)
@@ -147,7 +206,7 @@ bool notes_send(struct copies *c, const struct entry *e, enum copy_role role)
 
 	if (!copy_encode(c, e, role, &copy))
 		return false;
-	notes_share(c, e, 0);
+	share(c, e, 0);
 	c->notes->at[e->index].is_ignored = copy.is_ignored != 0; /* the server may not have retransmitted yet */
 	c->send(c->context, &copy);
 	return true;
