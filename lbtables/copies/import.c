@@ -199,8 +199,10 @@ static bool reopens(const struct import *i, const struct entry *held)
 {
 	if (i->copy->role == COPY_NEW && is_of_earlier_term(i, held))
 		return true;
-	if (!is_closed(held->conn.word) || (i->copy->flags & LB_CONN_CLOSING))
+	if (!(state_of(held->conn.word) & LB_CONN_CLOSING) || (i->copy->flags & LB_CONN_CLOSING))
 		return false;
+	if (!is_closed(held->conn.word)) /* its close may have ended at the successor */
+		return i->copy->role == COPY_NEW && moves_by_arp(i->copies, held->conn.word) && notes_origin(i->copies, held);
 	if (notes_origin(i->copies, held))
 		return i->copy->role != COPY_UPDATE;
 	return i->copy->role == COPY_NEW;
@@ -280,6 +282,7 @@ static bool add_states(struct import *i, struct entry *held)
  *   NEW            any     a standby's own                 the copy's
  *   NEW            any     closed, the copy not closing    the copy's
  *   OWN, RELAYED   any     the same, and a third node's    the copy's
+ *   NEW            any     half-closed at a former holder  the copy's, unless that is closing
  *   any            later   closed                          the copy's
  *   any            later   not closed                      the copy's, but it stays answered and established
  *   RELAYED        same    any                             no other
@@ -431,8 +434,7 @@ enum copy_result copies_import(struct copies *c, const struct copy *copy, uint32
 	if (!lb_conn_server(i.in.conn.word)) /* nothing is left to merge */
 		return result;
 	if (has_returned(&i, &i.in)) {
-		if (!is_closed(i.in.conn.word))
-			notes_send_end(c, &i.in);
+		notes_correct(c, &i.in);
 		return result;
 	}
 	for (int tries = 0; tries < LB_CONN_TRIES; tries++)

@@ -103,8 +103,8 @@ bool notes_send(struct copies *c, const struct entry *e, enum copy_role role);
 bool notes_export_ended(const struct copies *c, uint32_t index, struct copy *copy);
 /* The noted flow has left its entry. */
 void notes_retire(struct copies *c, uint32_t index, bool by_import);
-/* Tells the peers that a connection which they have from another node has closed. */
-void notes_send_end(struct copies *c, const struct entry *e);
+/* For the copy of a client's earlier connection, which the peers have got too. They get its end, and the later one again. */
+void notes_correct(struct copies *c, const struct entry *stale);
 /* For a flow that the table lacks. It may have ended here since the last scan, and a stale copy of it must not hide that. */
 void notes_retire_flow(struct copies *c, const struct entry *e);
 #endif

@@ -137,11 +137,20 @@ void notes_retire(struct copies *c, uint32_t index, bool by_import)
 		retire(c, note, recall(c, note, c->keys[index], &c->clients6[index]), by_import);
 }
 
-void notes_send_end(struct copies *c, const struct entry *e)
+void notes_correct(struct copies *c, const struct entry *stale)
 {
-	struct copy_ended ended = {key_of(e, KEY_IMPORTED | CLOSED_UNSEEN), e->whole.client, c->now_ns >> LB_TICK_SHIFT};
+	const struct copy_ended ended = {key_of(stale, KEY_IMPORTED | CLOSED_UNSEEN), stale->whole.client,
+					 c->now_ns >> LB_TICK_SHIFT};
+	struct lb_env env = {.tables = &c->tables->director};
+	struct copy_note *note;
+	struct entry later;
 
-	if (c->notes)
+	if (!c->notes)
+		return;
+	note = entry_find(&env, *stale, &later) ? notes_find(c, &later) : NULL;
+	if (note) /* the peers may have added these states, so the next scan takes them back */
+		note->state |= note_for(&stale->conn).state;
+	if (!is_closed(stale->conn.word))
 		send_gone(c, (struct copy_note){0}, ended);
 }
 

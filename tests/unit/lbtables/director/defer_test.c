@@ -2,6 +2,8 @@
 /* The packets that a standby leaves to the holder, and a successor to the last copies (lb_defer.h). */
 #include "tests/unit/lbtables/director/pair.h"
 
+enum { THIRD = B + 1 };
+
 static void an_unknown_reply_stays_from_the_kernel_just_after_a_takeover(void **state)
 {
 	const struct tuple to_client = {BED_SERVER(2), BED_CLIENT(7), BED_TARGET, 1},
@@ -141,6 +143,62 @@ static void a_repeated_syn_keeps_its_handshake_at_a_handover(void **state)
 	assert_true(tuple_equals(ack.tuple, request.tuple));
 }
 
+/* With nat a client's connections have one translation, and a third node adds up their states. */
+static struct outcome establish_beside_third_node(void)
+{
+	struct outcome first;
+
+	announce_by_arp();
+	start(BALANCING_MH, LB_FORWARD_NAT, 64, 64);
+	peers_boot(&all, THIRD, 64);
+	families_set(all.at[THIRD].bed, &service);
+	peers_link_all(&all, true);
+	first = establish(client(0));
+	settle_and_use(A);
+	return first;
+}
+
+static void assert_open_at_third_node(void)
+{
+	peers_pass(&all, 2 * SETTLE_MS);
+	assert_int_equal(peers_active(&all, THIRD), 1);
+	peers_power_off(&all, THIRD);
+}
+
+static void a_late_close_does_not_stay_with_the_clients_next_connection(void **state)
+{
+	const struct outcome first = establish_beside_third_node();
+
+	(void)state;
+	bed_request(bed, client(0), TCP_FIN | TCP_ACK);
+	bed_reply(bed, &first, TCP_FIN | TCP_ACK);
+	all.at[A].to[B].stalls_until_ms = all.at[A].to[THIRD].stalls_until_ms = all.now_ms + PEERS_DELAY_MS + PEERS_STEP_MS;
+	copies_scan(&all.at[A].copies, COPIES_LAST);
+
+	bed = all.at[B].bed;
+	take_over();
+	establish(client(0));
+	copies_scan(&all.at[B].copies, COPIES_HANDOVER);
+	peers_pass(&all, PEERS_DELAY_MS + 2 * PEERS_STEP_MS);
+	bed->tables.director.director->defers = 0;
+	assert_open_at_third_node();
+}
+
+static void half_a_close_does_not_stay_with_the_clients_next_connection(void **state)
+{
+	const struct outcome first = establish_beside_third_node();
+
+	(void)state;
+	bed_request(bed, client(0), TCP_FIN | TCP_ACK);
+	copies_scan(&all.at[A].copies, COPIES_LAST);
+	peers_pass(&all, PEERS_DELAY_MS);
+
+	bed = all.at[B].bed;
+	bed_reply(bed, &first, TCP_FIN | TCP_ACK);
+	establish(client(0));
+	assert_open_at_third_node();
+}
+
 /* The former holder may have given its source port to another client. */
 static void a_successor_passes_nothing_of_a_closed_connection_before_the_last_copies(void **state)
 {
@@ -237,6 +295,8 @@ int main(void)
 	    PAIR(a_standby_translates_a_reply_to_its_own_address),
 	    PAIR(a_standby_translates_the_reply_of_a_nat_server),
 	    PAIR(a_repeated_syn_keeps_its_handshake_at_a_handover),
+	    PAIR(a_late_close_does_not_stay_with_the_clients_next_connection),
+	    PAIR(half_a_close_does_not_stay_with_the_clients_next_connection),
 	    PAIR(a_successor_passes_nothing_of_a_closed_connection_before_the_last_copies),
 	    PAIR(a_successor_opens_the_udp_flows_of_servers_that_never_reply),
 	    PAIR(a_successor_opens_no_udp_flow_before_the_last_copies),
