@@ -66,7 +66,8 @@ struct site {
 	size_t event_count, event_room;
 	uint64_t order;
 	bool is_closed;
-	uint32_t collisions; /* since the last one that caused a reset */
+	uint32_t collisions;  /* since the last one that caused a reset */
+	uint64_t collided_ns; /* of the last one */
 };
 
 static uint32_t below(struct site *s, uint32_t bound)
@@ -308,6 +309,9 @@ static bool resets_handshake(struct site *s, const struct socket *k, const struc
 		return false;
 	if (syn->seq - k->expected >= s->options.window)
 		return false;
+	/* After a flood the node passes the reset of a repeated SYN, as docs/servers.md says. sources_test.c has that case. */
+	if (s->connections[syn->connection].socket.tries && now(s) - s->collided_ns > BED_SECOND)
+		return false;
 	s->collisions = 0;
 	return true;
 }
@@ -346,6 +350,7 @@ static void on_syn(struct site *s, struct socket *k, const struct segment *in)
 	}
 	if (k->state == SYN_RECEIVED && s->options.backlog) {
 		s->collisions++;
+		s->collided_ns = now(s);
 		send_segment(s, k, k->next, TCP_ACK, 0);
 		return;
 	}
