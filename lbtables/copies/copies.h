@@ -11,7 +11,7 @@ enum copy_role {
 	COPY_NEW,      /* a first copy, or the client has connected again from its port; it undoes any close */
 	COPY_OWN,      /* a part of the whole table; it undoes a close that the receiver knows only from a third node */
 	COPY_UPDATE,   /* a later state or time of a flow that the peers know; it undoes no close that another node has seen */
-	COPY_RELAYED,  /* it has the flow from a third node */
+	COPY_RELAYED,  /* it has the flow from a third node, or from its own time as the holder */
 	COPY_RETURNED, /* it has the flow from the receiver */
 	COPY_GONE,     /* the flow has left its table; it has no server, and of its translation only the source port */
 };

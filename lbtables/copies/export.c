@@ -163,10 +163,13 @@ void copies_scan(struct copies *c, enum copies_occasion occasion)
 	}
 }
 
-static enum copy_role role_in_table(uint32_t origin, uint32_t receiver)
+/* The holder may have a later connection of the client, which a former holder's word must not change. */
+static enum copy_role role_in_table(const struct copies *c, const struct entry *e, uint32_t receiver)
 {
+	const uint32_t origin = notes_origin(c, e);
+
 	if (!origin)
-		return COPY_OWN;
+		return is_of_earlier_term(c, e) ? COPY_RELAYED : COPY_OWN;
 	return origin == receiver ? COPY_RETURNED : COPY_RELAYED;
 }
 
@@ -175,7 +178,6 @@ bool copies_export(struct copies *c, uint32_t index, uint32_t origin, struct cop
 	struct lb_env env = {.tables = &c->tables->director};
 	enum urgency urgency;
 	struct entry e;
-	uint32_t from;
 
 	if (c->notes && index >= c->entries)
 		return notes_export_ended(c, index - c->entries, copy);
@@ -189,8 +191,7 @@ bool copies_export(struct copies *c, uint32_t index, uint32_t origin, struct cop
 			send_own(c, index);
 		return false;
 	}
-	from = notes_origin(c, &e);
-	if (from != origin)
+	if (notes_origin(c, &e) != origin)
 		c->notes->at[index].is_relayed = true;
-	return copy_encode(c, &e, role_in_table(from, origin), copy);
+	return copy_encode(c, &e, role_in_table(c, &e, origin), copy);
 }

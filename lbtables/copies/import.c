@@ -96,22 +96,6 @@ static bool has_returned(const struct import *i, const struct entry *e)
 	return entry_find(&env, key, &found);
 }
 
-/* Has this node forwarded the connection's last packet, as the holder of its address? */
-static bool is_forwarded_here(const struct import *i, const struct entry *e)
-{
-	return moves_by_arp(i->copies, e->conn.word) && !notes_origin(i->copies, e);
-}
-
-/* Has another node got the address since then? */
-static bool is_of_earlier_term(const struct import *i, const struct entry *e)
-{
-	const uint32_t shift = e->conn.word & LB_CONN_CLIENT6 ? LB_DEFERS_IPV6_SHIFT : 0;
-
-	if (!(LB_ONCE(i->env.tables->director->defers) >> shift & LB_DEFERS_TO_HOLDER))
-		return false;
-	return is_forwarded_here(i, e);
-}
-
 static const struct lb_server *server_of(const struct import *i, const struct entry *e)
 {
 	return &i->env.tables->servers[lb_conn_server(e->conn.word)];
@@ -175,7 +159,7 @@ static bool wins(const struct import *i, const struct entry *held)
 		return true;
 	if (lead <= -LATER)
 		return false;
-	if (i->copy->role <= COPY_OWN && is_of_earlier_term(i, held) && !is_closed(i->in.conn.word))
+	if (i->copy->role <= COPY_OWN && is_of_earlier_term(i->copies, held) && !is_closed(i->in.conn.word))
 		return true;
 	if (is_senders(i, held) || is_closed(held->conn.word))
 		return true;
@@ -185,7 +169,7 @@ static bool wins(const struct import *i, const struct entry *held)
 		return true;
 	if (is_closed(i->in.conn.word))
 		return false;
-	if (i->copy->role == COPY_RELAYED && is_forwarded_here(i, held) && !is_of_earlier_term(i, held))
+	if (i->copy->role == COPY_RELAYED && is_forwarded_here(i->copies, held) && !is_of_earlier_term(i->copies, held))
 		return false;
 	if (progress_of(&i->in) != progress_of(held))
 		return progress_of(&i->in) > progress_of(held);
@@ -197,7 +181,7 @@ static bool wins(const struct import *i, const struct entry *held)
 /* Is the copy that of a connection which has followed the held one? With nat, both may have the same translation. */
 static bool reopens(const struct import *i, const struct entry *held)
 {
-	if (i->copy->role == COPY_NEW && is_of_earlier_term(i, held))
+	if (i->copy->role <= COPY_OWN && is_of_earlier_term(i->copies, held))
 		return true;
 	if (!(state_of(held->conn.word) & LB_CONN_CLOSING) || (i->copy->flags & LB_CONN_CLOSING))
 		return false;
@@ -279,7 +263,7 @@ static bool add_states(struct import *i, struct entry *held)
  *   RETURNED       any     any                             no other
  *   any            older   any                             no other
  *   any            any     as this sender left it          the copy's
- *   NEW            any     a standby's own                 the copy's
+ *   NEW, OWN       any     a standby's own                 the copy's
  *   NEW            any     closed, the copy not closing    the copy's
  *   OWN, RELAYED   any     the same, and a third node's    the copy's
  *   NEW            any     half-closed at a former holder  the copy's, unless that is closing
@@ -405,7 +389,7 @@ static void take_gone(struct import *i, uint32_t age_ms)
 		return;
 	if ((has_closed || is_senders(i, &held)) && lead_over(i, &held) > -LATER)
 		remove_flow(i->copies, &held);
-	else if (!notes_origin(i->copies, &held))
+	else if (!notes_origin(i->copies, &held) && !is_of_earlier_term(i->copies, &held))
 		note->state = 0;
 }
 

@@ -107,4 +107,20 @@ void notes_retire(struct copies *c, uint32_t index, bool by_import);
 void notes_correct(struct copies *c, const struct entry *stale);
 /* For a flow that the table lacks. It may have ended here since the last scan, and a stale copy of it must not hide that. */
 void notes_retire_flow(struct copies *c, const struct entry *e);
+
+/* Has this node forwarded the connection's last packet, as the holder of its address? */
+static inline bool is_forwarded_here(const struct copies *c, const struct entry *e)
+{
+	return moves_by_arp(c, e->conn.word) && !notes_origin(c, e);
+}
+
+/* Has another node got the address since then? */
+static inline bool is_of_earlier_term(const struct copies *c, const struct entry *e)
+{
+	const uint32_t shift = e->conn.word & LB_CONN_CLIENT6 ? LB_DEFERS_IPV6_SHIFT : 0;
+
+	if (!(LB_ONCE(c->tables->director.director->defers) >> shift & LB_DEFERS_TO_HOLDER))
+		return false;
+	return is_forwarded_here(c, e);
+}
 #endif

@@ -137,35 +137,55 @@ void notes_retire(struct copies *c, uint32_t index, bool by_import)
 		retire(c, note, recall(c, note, c->keys[index], &c->clients6[index]), by_import);
 }
 
-void notes_correct(struct copies *c, const struct entry *stale)
-{
-	const struct copy_ended ended = {key_of(stale, KEY_IMPORTED | CLOSED_UNSEEN), stale->whole.client,
-					 c->now_ns >> LB_TICK_SHIFT};
-	struct lb_env env = {.tables = &c->tables->director};
-	struct copy_note *note;
-	struct entry later;
+enum { PLACES = 2 * LB_CONN_WAYS };
 
-	if (!c->notes)
-		return;
-	note = entry_find(&env, *stale, &later) ? notes_find(c, &later) : NULL;
-	if (note) /* the peers may have added these states, so the next scan takes them back */
-		note->state |= note_for(&stale->conn).state;
-	if (!is_closed(stale->conn.word))
-		send_gone(c, (struct copy_note){0}, ended);
+/* The indexes that an entry with this key can have. */
+static void find_places(const struct copies *c, const struct entry *e, uint32_t places[PLACES])
+{
+	const uint64_t hash = lb_conn_hash(c->tables->director.director, &e->conn);
+
+	for (uint32_t i = 0; i < PLACES; i++)
+		places[i] =
+		    lb_conn_group_by(c->entries / LB_CONN_WAYS - 1, hash, i / LB_CONN_WAYS) * LB_CONN_WAYS + i % LB_CONN_WAYS;
 }
 
 void notes_retire_flow(struct copies *c, const struct entry *e)
 {
-	const uint64_t hash = lb_conn_hash(c->tables->director.director, &e->conn);
 	const uint32_t check = note_for(&e->conn).check;
+	uint32_t places[PLACES];
 
-	for (uint32_t choice = 0; c->notes && choice < 2; choice++) {
-		const uint32_t first = lb_conn_group_by(c->entries / LB_CONN_WAYS - 1, hash, choice) * LB_CONN_WAYS;
+	if (!c->notes)
+		return;
+	find_places(c, e, places);
+	for (uint32_t i = 0; i < PLACES; i++)
+		if (c->notes->at[places[i]].check == check)
+			notes_retire(c, places[i], false);
+}
 
-		for (uint32_t index = first; index < first + LB_CONN_WAYS; index++)
-			if (c->notes->at[index].check == check)
-				notes_retire(c, index, false);
-	}
+static bool has_client_of(const struct copies *c, uint32_t index, const struct entry *e)
+{
+	const struct copy_key *key = &c->keys[index];
+
+	if (!c->notes->at[index].is_shared || (key->flags & LB_CONN_KIND) != (e->conn.word & LB_CONN_KIND))
+		return false;
+	return key->addrs == e->conn.addrs && key->ports == e->conn.ports;
+}
+
+/* The stale copy may have replaced whatever the peers had of its client. A close in a note makes the next scan send COPY_NEW. */
+void notes_correct(struct copies *c, const struct entry *stale)
+{
+	const uint64_t now = c->now_ns >> LB_TICK_SHIFT;
+	const struct copy_ended ended = {key_of(stale, KEY_IMPORTED | CLOSED_UNSEEN), stale->whole.client, now};
+	uint32_t places[PLACES];
+
+	if (!c->notes)
+		return;
+	find_places(c, stale, places);
+	for (uint32_t i = 0; i < PLACES; i++)
+		if (has_client_of(c, places[i], stale))
+			c->notes->at[places[i]].state |= CLOSED_UNSEEN / LB_CONN_ANSWERED;
+	if (!is_closed(stale->conn.word))
+		send_gone(c, (struct copy_note){0}, ended);
 }
 
 static void write_note(struct copies *c, const struct entry *e, uint32_t origin, bool is_relayed)

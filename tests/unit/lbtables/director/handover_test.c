@@ -148,6 +148,14 @@ static void check_standby(void)
 	for (struct connection *c = connections; c < connections + CLIENTS; c++)
 		while (c->at != REQUEST + 1)
 			BED_CHECK(advance(c, SUCCESSOR));
+	if (below(2)) { /* it returns with the clients' earlier connections */
+		peers_restart_daemon(&all, FORMER);
+		peers_pass(&all, RESTART_MS);
+		peers_link_all(&all, true);
+	}
+	peers_pass(&all, SETTLE_MS);
+	for (uint32_t node = 0; node < NODES; node++)
+		BED_CHECK(peers_active(&all, node) == CLIENTS);
 	for (uint32_t node = SUCCESSOR; node <= STANDBY; node++) {
 		peers_pass(&all, SETTLE_MS);
 		for (struct connection *c = connections; c < connections + CLIENTS; c++)
