@@ -6,8 +6,8 @@
 #include "bpf/director_skb.h"
 #include "bpf/skb.h"
 
-/* at: where the IP header is. */
-static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at, bool forwarded)
+/* at: where the IP header is. opened and the result: as for lb_direct_local_reply. */
+lb_global int fl_local_find(struct __sk_buff *skb, uint32_t at, uint32_t forwarded, int opened)
 {
 	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
 	struct fl_directed *s = FL_CPU(directed);
@@ -15,17 +15,32 @@ static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at
 	struct lb_frame frame;
 	struct lb_verdict v;
 	struct lb_ip p = {0};
+	int action;
 
-	if (!director || skb->protocol != LB_ETHERTYPE_IPV4_BE)
-		return TC_ACT_UNSPEC;
+	if (!director)
+		return LB_DIRECT_SKIP;
+	at = (uint32_t)lb_bounded(at, LB_ETH_LEN);
 	fl_skb_frame(skb, &frame);
-	if (!lb_direct_local_reply(&env, director, frame.data + at, frame.end, frame.length - at, forwarded, &p, &s->d))
-		return fl_skb_untranslated();
+	action = lb_direct_local_reply(&env, director, &frame, at, forwarded, &p, &s->d, opened);
+	if (action != LB_DIRECT_TO_CLIENT)
+		return action;
 	lb_direct_forward(&env, &p, &s->d, true, 0, &v);
 	if (v.l4_check)
 		v.l4_check = (uint16_t)(v.l4_check + at - LB_ETH_LEN);
 	fl_skb_checksum(skb, &v);
-	return TC_ACT_UNSPEC;
+	return action;
+}
+
+static __always_inline int fl_translate_local(struct __sk_buff *skb, uint32_t at, bool forwarded)
+{
+	int action;
+
+	if (skb->protocol != LB_ETHERTYPE_IPV4_BE)
+		return TC_ACT_UNSPEC;
+	action = fl_local_find(skb, at, forwarded, LB_DIRECT_SKIP);
+	if (action == LB_DIRECT_TRACK)
+		action = fl_local_find(skb, at, forwarded, fl_skb_track_local(skb));
+	return fl_skb_local_verdict(action);
 }
 
 /* For an empty slot. A client would answer an untranslated reply with a reset. */

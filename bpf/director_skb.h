@@ -154,6 +154,34 @@ lb_global int fl_skb_relay(struct __sk_buff *skb)
 	return fl_direct_redirect(skb);
 }
 
+enum { FL_MOVED_BYTES = 128 };
+
+/* Moves a piece of a kept payload from behind the TCP header to behind the edited bytes. at: where it begins in the payload. */
+lb_global int fl_skb_move_piece(struct __sk_buff *skb, uint32_t at)
+{
+	const struct lb_segment *s = &FL_CPU(directed)->d.segment;
+	const uint32_t tcp = s->link + (uint32_t)s->at, rest = s->kept - at;
+	uint64_t length = lb_syn_within(rest < FL_MOVED_BYTES ? rest : FL_MOVED_BYTES, 1, FL_MOVED_BYTES);
+	uint8_t piece[FL_MOVED_BYTES] = {0};
+
+	if (!length || bpf_skb_load_bytes(skb, tcp + lb_segment_header(s) + at, piece, (uint32_t)length))
+		return 0;
+	length = lb_syn_within(length, 1, FL_MOVED_BYTES);
+	return length && !bpf_skb_store_bytes(skb, tcp + s->length + at, piece, (uint32_t)length, BPF_F_RECOMPUTE_CSUM);
+}
+
+/* Gives the frame its edited length. A kept payload moves to the new end, its last piece first. */
+static __always_inline bool fl_skb_resize(struct __sk_buff *skb, const struct lb_segment *s)
+{
+	if (skb->len != s->link + (uint32_t)s->total && bpf_skb_change_tail(skb, s->link + (uint32_t)s->total, 0))
+		return false;
+	LB_NO_UNROLL
+	for (uint64_t i = LB_SEGMENT_KEPT_MAX / FL_MOVED_BYTES + 1; i > 0; i--)
+		if ((i - 1) * FL_MOVED_BYTES < s->kept && !fl_skb_move_piece(skb, (uint32_t)(i - 1) * FL_MOVED_BYTES))
+			return false;
+	return true;
+}
+
 /* Carries out LB_DIRECT_EDIT, and returns the next action. */
 lb_global int fl_skb_edit(struct __sk_buff *skb)
 {
@@ -161,13 +189,13 @@ lb_global int fl_skb_edit(struct __sk_buff *skb)
 	const struct lb_segment *s = &d->segment;
 	uint64_t length;
 
-	if (skb->len != LB_ETH_LEN + (uint32_t)s->total && bpf_skb_change_tail(skb, LB_ETH_LEN + (uint32_t)s->total, 0))
+	if (!fl_skb_resize(skb, s))
 		return lb_direct_drop(d, LB_REASON_DROP_INTERNAL);
 	length = lb_syn_within(s->length, LB_TCP_MIN, sizeof(s->tcp));
-	if (!length || bpf_skb_store_bytes(skb, LB_ETH_LEN + (uint32_t)s->at, s->tcp, (uint32_t)length, BPF_F_RECOMPUTE_CSUM) ||
-	    bpf_skb_store_bytes(skb, LB_ETH_LEN, s->ip, LB_IP_MIN, BPF_F_RECOMPUTE_CSUM))
+	if (!length || bpf_skb_store_bytes(skb, s->link + (uint32_t)s->at, s->tcp, (uint32_t)length, BPF_F_RECOMPUTE_CSUM) ||
+	    bpf_skb_store_bytes(skb, s->link, s->ip, LB_IP_MIN, BPF_F_RECOMPUTE_CSUM))
 		return lb_direct_drop(d, LB_REASON_DROP_INTERNAL);
-	fl_skb_checksum(skb, &(struct lb_verdict){.l4_check = (uint16_t)(s->at + LB_TCP_CHECK),
+	fl_skb_checksum(skb, &(struct lb_verdict){.l4_check = (uint16_t)(s->link + s->at + LB_TCP_CHECK - LB_ETH_LEN),
 						  .addr_diff = s->pseudo_sum,
 						  .port_diff = s->tcp_sum});
 	return lb_direct_onward(d);
@@ -214,12 +242,20 @@ static __always_inline int fl_drop_or_hold(struct __sk_buff *skb, uint32_t reaso
 	return (int)bpf_redirect(cutter->out, 0);
 }
 
-/* For a packet at egress that lb_direct_local_reply has not taken. */
-static __always_inline int fl_skb_untranslated(void)
+/* After lb_direct_local_reply has said LB_DIRECT_TRACK. */
+static __always_inline int fl_skb_track_local(struct __sk_buff *skb)
 {
-	if (FL_CPU(directed)->d.reason != LB_REASON_DROP_NO_REPLY)
+	const int action = lb_track_reply(&(struct lb_env){0}, skb, &FL_CPU(directed)->d);
+
+	return action == LB_DIRECT_EDIT ? fl_skb_edit(skb) : action;
+}
+
+/* The action of tc for its last result. */
+static __always_inline int fl_skb_local_verdict(int action)
+{
+	if (action != LB_DIRECT_DROP)
 		return TC_ACT_UNSPEC;
-	lb_env_count(&(struct lb_env){0}, LB_REASON_DROP_NO_REPLY);
+	lb_env_count(&(struct lb_env){0}, FL_CPU(directed)->d.reason);
 	return TC_ACT_STOLEN; /* a drop would fail the server's send */
 }
 

@@ -125,7 +125,7 @@ lb_global int fl_hairpin_request(struct __sk_buff *skb)
 }
 
 /* The reply of a server on the node itself gets its frontend's address first. */
-lb_global int fl_hairpin_local_server(struct __sk_buff *skb)
+static __always_inline int fl_hairpin_local_server(struct __sk_buff *skb)
 {
 	return fl_translate_local(skb, LB_ETH_LEN, false);
 }

@@ -59,11 +59,13 @@ int balancer_await_idle(int (*count)(void *context, uint64_t *open, struct error
 	uint64_t open;
 
 	do {
-		usleep(POLL_US); /* first too: a handshake under way is not counted yet */
+		usleep(POLL_US); /* first too: a SYN that was scheduled before the drain may lack its flow yet */
 		if (count(context, &open, error))
 			return error->code;
 	} while (open && (!timeout_ns || clock_steady_ns() - began_ns < timeout_ns));
-	return open ? error_set(error, -ETIMEDOUT, "it still has %" PRIu64 " open connections, and stays drained", open) : 0;
+	return open ? error_set(error, -ETIMEDOUT,
+				"it still has %" PRIu64 " open connections or clients with affinity, and stays drained", open)
+		    : 0;
 }
 
 static int count_connections(void *context, uint64_t *open, struct error *error)

@@ -156,7 +156,7 @@ static int count_connections(void *context, uint64_t *open, struct error *error)
 	json_array_foreach (rows, i, row) {
 		if (!is_row_of(row, &wanted))
 			continue;
-		*open += (uint64_t)json_number_or(row, "connections", 0);
+		*open += (uint64_t)json_number_or(row, "uses", json_number_or(row, "connections", 0));
 		json_array_foreach (json_object_get(row, "directors"), d, director)
 			if (has_text(director, "state", "unknown"))
 				(*open)++;

@@ -163,7 +163,8 @@ static json_t *row_of(const struct static_service *s, const struct server_row *r
 {
 	const struct static_backend *b = mesh_find_backend(s, row->address, ntohs(row->entry.port_be));
 	const bool fails = row->check && !row->check->usable;
-	const bool is_up = !fails && row->entry.ifindex && row->entry.state != LB_SERVER_FAILED;
+	const bool is_up =
+	    !fails && row->entry.ifindex && row->entry.state != LB_SERVER_FAILED && row->entry.state != LB_SERVER_EJECTED;
 	const char *reason = is_up ? NULL : reason_of(b, row);
 	const char *name = NULL, *state = "removed";
 	int weight = row->entry.weight;
@@ -173,8 +174,8 @@ static json_t *row_of(const struct static_service *s, const struct server_row *r
 		state = mesh_state_names[b->state];
 		weight = b->weight;
 	}
-	return json_pack("{ss ss* ss si sI sb ss*}", "server", row->name, "name", name, "state", state, "weight", weight,
-			 "connections", (json_int_t)row->active, "up", is_up, "reason", reason);
+	return json_pack("{ss ss* ss si sI sI sb ss*}", "server", row->name, "name", name, "state", state, "weight", weight,
+			 "connections", (json_int_t)row->active, "uses", (json_int_t)row->uses, "up", is_up, "reason", reason);
 }
 
 /* To the services that have an array "servers". */
@@ -190,7 +191,7 @@ static void add_rows(const struct director *d, const struct server_list *list, j
 			continue;
 		if (!s || strcmp(s->name, row->service) != 0)
 			s = mesh_find_service(d->mesh, row->service);
-		if (row->entry.state != LB_SERVER_REMOVED || row->active)
+		if (!lb_server_is_removed(row->entry.state) || row->active || row->uses)
 			json_array_append_new(rows, row_of(s, row));
 	}
 }
@@ -208,7 +209,7 @@ static void list_servers(const struct director *d, const char *only, json_t *ser
 	for (uint32_t i = 0; i < d->mesh->service_count; i++)
 		if (!d->mesh->services[i].is_reply_only && (!*only || !strcmp(only, d->mesh->services[i].name)))
 			json_object_set_new(entry_of(services, d->mesh->services[i].name), "servers", json_array());
-	if (!server_list_read(&list, view, names, d->setup.run_dir))
+	if (!server_list_read(&list, view, names, d->setup.run_dir) && !server_list_count_uses(&list, view))
 		add_rows(d, &list, services);
 	server_list_free(&list);
 	names_free(names);

@@ -99,7 +99,7 @@ static void add_task(struct outliers *outliers, const struct mesh_local *task, c
 	    .task_id = task->task_id,
 	    .address = ip_address_of4(room || !task->link_count ? task->address : task->links[0].address),
 	    .ports = ports,
-	    .options = m->options,
+	    .policy = outlier_policy_of(&m->options),
 	    .is_counted_inside = m->options.eject_after && task->link_count,
 	    .has_ipv6 = task->ipv6.given,
 	    .serves = !task->drains,

@@ -78,6 +78,8 @@ static const char *state_of(const struct lb_server *entry, const struct names_ba
 		return "drain";
 	case LB_SERVER_FAILED:
 		return !entry->weight || (known && strcmp(known->state, "drain") == 0) ? "drain" : "failed";
+	case LB_SERVER_EJECTED:
+		return "ejected";
 	case LB_SERVER_STANDBY:
 		return entry->ifindex ? "standby" : "no-route";
 	case LB_SERVER_DOWN:
@@ -183,7 +185,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	const uint16_t port = ntohs(row->entry.port_be);
 	const struct ip_address real = row->real;
 	const struct names_backend *known =
-	    row->entry.state == LB_SERVER_REMOVED ? NULL : names_server_of(names, pool->service, real, port);
+	    lb_server_is_removed(row->entry.state) ? NULL : names_server_of(names, pool->service, real, port);
 	const uint64_t load = lb_read_once(lb_director_load(t, row->id));
 	/* A close may be counted before its open, and then borrows from the upper half. */
 	const int32_t active = (int32_t)load, inactive = (int32_t)((load - (uint64_t)(int64_t)active) >> 32);
@@ -195,10 +197,10 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	row->state = state_of(&row->entry, known, t->pools[row->entry.pool].options & LB_POOL_RESETS);
 	row->usable = row->entry.state == LB_SERVER_ACTIVE && row->entry.ifindex;
 	row->backup = known ? known->backup : row->entry.state == LB_SERVER_STANDBY;
-	row->position = known ? known->position : (row->entry.state == LB_SERVER_REMOVED ? 2U : 1U) * LB_SERVERS_MAX + row->id;
+	row->position = known ? known->position : (lb_server_is_removed(row->entry.state) ? 2U : 1U) * LB_SERVERS_MAX + row->id;
 	row->active = active > 0 ? (uint32_t)active : 0;
 	row->inactive = inactive > 0 ? (uint32_t)inactive : 0;
-	if (row->entry.state == LB_SERVER_REMOVED)
+	if (lb_server_is_removed(row->entry.state))
 		return;
 	if (row->is_reply_only) {
 		row->state = "replies";
@@ -207,7 +209,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	}
 	row->known = known;
 	row->outlier = outlier_report_find(&list->outliers, row->service, real, port);
-	if (row->outlier && row->outlier->ejected && row->entry.state == LB_SERVER_FAILED)
+	if (row->outlier && row->outlier->ejected && (row->entry.state == LB_SERVER_FAILED || row->entry.state == LB_SERVER_DOWN))
 		row->state = "ejected";
 	row->check = check_verdicts_find(&list->verdicts, row->service, row->address, port);
 	if (row->check && row->check->health.state == CHECK_UNCHECKED)
@@ -257,7 +259,7 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		return 0;
 	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
 		room += t->servers[id].state != LB_SERVER_FREE;
-		has_removed |= t->servers[id].state == LB_SERVER_REMOVED;
+		has_removed |= lb_server_is_removed(t->servers[id].state);
 	}
 	list->rows = calloc(room + 1, sizeof(*list->rows));
 	list->pools = calloc(LB_POOLS_MAX, sizeof(*list->pools));
@@ -291,6 +293,21 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 	for (uint32_t id = 0; id < LB_POOLS_MAX; id++)
 		if (list->pools[id].count)
 			share_out(&list->pools[id], &list->rows[list->pools[id].first], &t->pools[id]);
+	return 0;
+}
+
+int server_list_count_uses(struct server_list *list, const struct dp_view *view)
+{
+	const struct lb_director_tables *t = &dp_view_tables(view)->director;
+	uint32_t *counts = calloc(LB_SERVERS_MAX, sizeof(*counts));
+
+	if (!counts)
+		return -ENOMEM;
+	if (t->conns)
+		director_count_uses(t, dp_clock_ns(CLOCK_MONOTONIC_COARSE), counts);
+	for (uint32_t i = 0; i < list->count; i++)
+		list->rows[i].uses = counts[list->rows[i].id];
+	free(counts);
 	return 0;
 }
 

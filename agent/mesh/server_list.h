@@ -31,6 +31,7 @@ struct server_row {
 	const struct outlier_row *outlier; /* NULL: it is well, and lacks the option eject */
 	uint32_t position;
 	uint32_t active, inactive; /* open connections and UDP flows in use; all other flows */
+	uint32_t uses;             /* as director_count_uses */
 	double share;              /* intended, of new connections */
 	double ports_used;         /* fullnat: the share of its source ports that flows hold, at least */
 	struct lb_task_counters traffic;
@@ -60,6 +61,8 @@ struct server_list {
 
 /* A glance must have reached LB_PART_RINGS. names must outlive the list. 0 or -ENOMEM; free the list either way. */
 int server_list_read(struct server_list *list, const struct dp_view *view, const struct names *names, const char *run_dir);
+/* Sets each row's uses, which reads all flows again. 0 or -ENOMEM. */
+int server_list_count_uses(struct server_list *list, const struct dp_view *view);
 void server_list_free(struct server_list *list);
 
 /* NULL: no such server. */

@@ -60,7 +60,7 @@ static void print_row(FILE *page, const char *name, const struct names_backend *
 
 static void print_server(FILE *page, const char *name, const struct server_row *server, double value)
 {
-	if (server->entry.state != LB_SERVER_REMOVED && server_has_series(server))
+	if (!lb_server_is_removed(server->entry.state) && server_has_series(server))
 		page_number(page, name, value, "service", server->service, "backend", server->name, NULL);
 }
 

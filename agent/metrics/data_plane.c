@@ -88,7 +88,7 @@ static bool is_listed(const struct server_list *list, const struct server_row *r
 {
 	const struct server_row *other = &list->rows[list->pools[row->entry.pool].first];
 
-	for (; row->entry.state == LB_SERVER_REMOVED && other < row; other++)
+	for (; lb_server_is_removed(row->entry.state) && other < row; other++)
 		if (strcmp(other->name, row->name) == 0)
 			return false;
 	return server_has_series(row);

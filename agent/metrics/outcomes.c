@@ -33,7 +33,7 @@ static void print_histogram(FILE *page, const struct backend *b)
 void outcome_metrics_print(FILE *page, const struct backend *tasks, size_t count, bool has_histograms)
 {
 	static const char handshakes[] = "fairlead_task_handshakes_total", completed[] = "fairlead_task_handshakes_completed_total",
-			  resets[] = "fairlead_task_resets_total";
+			  resets[] = "fairlead_task_resets_total", retries[] = "fairlead_server_retries_total";
 
 	page_family(page, handshakes, PAGE_COUNTER,
 		    "Clients' first SYNs that the task answered, refused by a reset, or left unanswered for 1 to 2 s.");
@@ -50,6 +50,11 @@ void outcome_metrics_print(FILE *page, const struct backend *tasks, size_t count
 	page_family(page, resets, PAGE_COUNTER, "Connections that the task answered, and reset before the client closed them.");
 	FOR_EACH_WITH (b, tasks, count, BACKEND_SEES_REPLIES)
 		page_count(page, resets, b->counts->outcomes.resets, LABELS(b), FORWARD(b), NULL);
+	page_family(page, retries, PAGE_COUNTER,
+		    "Handshakes that the server refused or ignored, and that the node scheduled anew.");
+	FOR_EACH_WITH (b, tasks, count, BACKEND_SEES_REPLIES)
+		if (b->forward)
+			page_count(page, retries, b->counts->outcomes.retries, LABELS(b), FORWARD(b), NULL);
 	if (!has_histograms)
 		return;
 	page_family(page, SECONDS, PAGE_HISTOGRAM,

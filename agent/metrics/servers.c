@@ -7,7 +7,7 @@
 
 #define FOR_EACH_SERVER(row, list)                                                                         \
 	for (const struct server_row *(row) = (list)->rows; (row) < (list)->rows + (list)->count; (row)++) \
-		if ((row)->entry.state != LB_SERVER_REMOVED && server_has_series(row))
+		if (!lb_server_is_removed((row)->entry.state) && server_has_series(row))
 
 static void print_states(FILE *page, const struct server_list *list)
 {

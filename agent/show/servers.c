@@ -30,7 +30,7 @@ void show_servers_forwards(const struct show *s, uint32_t pool, char text[SERVER
 	int length = 0;
 
 	for (const struct server_row *row = &s->servers.rows[p->first]; row < &s->servers.rows[p->first + p->count]; row++)
-		if (row->entry.state != LB_SERVER_REMOVED && row->entry.forward <= LB_FORWARD_GUE)
+		if (!lb_server_is_removed(row->entry.state) && row->entry.forward <= LB_FORWARD_GUE)
 			used |= 1U << row->entry.forward;
 	*text = 0;
 	for (uint32_t forward = 0; forward <= LB_FORWARD_GUE; forward++)

@@ -10,8 +10,8 @@
 
 #include "agent/network/access_file.h"
 #include "agent/static/agent.h"
-#include "agent/static/departed.h"
 #include "agent/static/stage.h"
+#include "agent/static/uses.h"
 #include "control/base/cleanup.h"
 #include "control/base/notify.h"
 #include "dataplane/library/run_file.h"
@@ -258,8 +258,10 @@ int running_override(struct running *r, const char *const *words, size_t count, 
 	struct supervisor *supervisor = agent_supervisor(r->lb);
 	struct error error = {0};
 	int err = supervisor_command(supervisor, words, count, reply);
+	struct uses uses;
 
-	if (err == -ENOENT && !strcmp(words[0], "drain") && departed_connections(r->lb, words, count))
+	if (err == -ENOENT && !strcmp(words[0], "drain") && !uses_count(r->lb, words, count, &uses, &(struct error){0}) &&
+	    uses.departed)
 		return error_set(reply, 0, OVERRIDES_HAS_LEFT, words[count - 1]);
 	if (err)
 		return err;
@@ -276,38 +278,13 @@ int running_override(struct running *r, const char *const *words, size_t count, 
 	return err;
 }
 
-struct count {
-	struct fairlead *lb;
-	uint64_t open;
-};
-
-static int count_connections(void *context, const struct static_service *s, const struct static_backend *b, struct error *error)
-{
-	AUTO_FREE struct fairlead_counters *all = calloc(s->backend_count + 1, sizeof(*all));
-	struct count *count = context;
-
-	if (!all)
-		return error_set(error, -ENOMEM, "out of memory");
-	if (!s->has_servers)
-		return error_set(error, -EINVAL, "only a server's connections can be awaited; see: fairlead flows");
-	if (take_error(library_count(count->lb, s, all), error))
-		return error->code;
-	for (uint32_t i = 0; i < s->backend_count; i++)
-		if (ip_address_is_set(b->address) ? &s->backends[i] == b : s->backends[i].name == b->name)
-			count->open += all[i].active_connections;
-	return 0;
-}
-
 int running_count(struct running *r, const char *const *words, size_t count, struct error *reply)
 {
-	const struct mesh *mesh = supervisor_mesh(agent_supervisor(r->lb));
-	const char *service = count > 2 ? words[1] : NULL;
-	struct count found = {.lb = r->lb};
-	const int err = overrides_select(mesh, service, words[count - 1], count_connections, &found, reply);
+	struct uses uses;
 
-	if (err && err != -ENOENT)
-		return err;
-	return error_set(reply, 0, "%" PRIu64, found.open + departed_connections(r->lb, words, count));
+	if (uses_count(r->lb, words, count, &uses, reply))
+		return reply->code;
+	return error_set(reply, 0, "%" PRIu64, uses.listed + uses.departed);
 }
 
 /* The library tries again after a failure, so a series of them is logged once. */

@@ -249,7 +249,7 @@ static int read_option(const struct json_place *place, const struct server_optio
 	} else if (option->kind == SERVER_OPTION_CHOICE) {
 		rc = json_place_choice(place, option->words, &value);
 	} else {
-		rc = json_place_integer(place, &(struct json_range){1, option->max, option->noun, NULL}, &number);
+		rc = json_place_integer(place, &(struct json_range){option->min, option->max, option->noun, NULL}, &number);
 		value = (unsigned int)number;
 	}
 	if (rc == 0)

@@ -296,14 +296,13 @@ int fl_direct6_skb(struct __sk_buff *skb)
 	return action == FL_NOT_DIRECTED ? fl_skb_call_ipv6(skb, FL_IPV6_UPLINK) : action;
 }
 
-lb_global int fl_local6_find(struct __sk_buff *skb, uint32_t at)
+lb_global int fl_local6_find(struct __sk_buff *skb, uint32_t at, int opened)
 {
-	struct fl_directed *s = FL_CPU(directed);
 	const struct lb_frame frame = fl_skb_pulled(skb);
 	struct lb_env env = {0};
 
-	return lb_direct6_local_reply(&env, &frame, (uint32_t)lb_bounded(at, LB_ETH_LEN), skb->ingress_ifindex, &s->d) &&
-	       lb_direct6_route(&env, &s->d) == LB_DIRECT_TO_CLIENT;
+	return lb_direct6_local_reply(&env, &frame, (uint32_t)lb_bounded(at, LB_ETH_LEN), skb->ingress_ifindex,
+				      &FL_CPU(directed)->d, opened);
 }
 
 /* As fl_local, which calls it. */
@@ -311,15 +310,23 @@ SEC("tc")
 int fl_local6(struct __sk_buff *skb)
 {
 	const uint32_t at = skb->cb[0] == FL_CB_BARE ? 0 : LB_ETH_LEN;
+	struct lb_env env = {0};
 	struct lb_frame frame;
+	int action;
 
 	fl_skb_frame(skb, &frame);
-	if (!lb_parse6(&(struct lb_env){0}, skb, at, false))
+	if (!lb_parse6(&env, skb, at, false))
 		return TC_ACT_UNSPEC;
-	if (!fl_local6_find(skb, at))
-		return fl_skb_untranslated();
-	fl_direct6_write_ipv6(skb, at, 0);
-	return TC_ACT_UNSPEC;
+	action = fl_local6_find(skb, at, LB_DIRECT_SKIP);
+	if (action == LB_DIRECT_TRACK) {
+		action = fl_skb_track_local(skb);
+		fl_skb_frame(skb, &frame);
+		lb_parse6(&env, skb, at, false);
+		action = fl_local6_find(skb, at, action);
+	}
+	if (action == LB_DIRECT_TO_CLIENT && lb_direct6_route(&env, &FL_CPU(directed)->d) == LB_DIRECT_TO_CLIENT)
+		fl_direct6_write_ipv6(skb, at, 0);
+	return fl_skb_local_verdict(action);
 }
 
 char LICENSE[] SEC("license") = "Dual BSD/GPL";

@@ -10,6 +10,10 @@ lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, ui
 	return id < LB_SERVERS_MAX ? &env->director_counters->servers[id] : NULL;
 }
 
+/* A forwarder begins with its lb_env. */
+#undef LB_ENV_LEAVES_EDITS
+#define LB_ENV_LEAVES_EDITS(env) burst_has_kernel((const struct forwarder *)(env))
+
 #include "lbtables/director/lb_direct_write.h"
 #include "lbtables/packet/lb_reset.h"
 /* after the decision */

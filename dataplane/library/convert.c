@@ -328,6 +328,7 @@ static void make_reply_only(struct dp_service *s)
 	s->balancing.announce = BALANCING_ANNOUNCE_NONE;
 	s->balancing.eject_after = s->balancing.eject_s = 0;
 	s->balancing.slow_start_s = 0;
+	s->server_options.flags &= ~(uint32_t)LB_POOL_RESETS;
 }
 
 void static_add_service(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_plan *plan)

@@ -150,7 +150,7 @@ static int index_servers(struct fairlead *lb, const struct lb_director_tables *t
 	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
 		const struct lb_server *s = &t->servers[id];
 
-		if (s->state != LB_SERVER_FREE && s->state != LB_SERVER_REMOVED)
+		if (s->state != LB_SERVER_FREE && !lb_server_is_removed(s->state))
 			lb->servers[lb->server_count++] =
 			    (struct library_server){ip_address_of6(director_server_address(s)), s->port_be, s->pool, id};
 	}
@@ -242,7 +242,7 @@ static int count_namespaces(struct fairlead *lb, const struct static_service *s,
 	return err;
 }
 
-int library_count(struct fairlead *lb, const struct static_service *s, struct fairlead_counters *each)
+static int count_service(struct fairlead *lb, const struct static_service *s, struct fairlead_counters *each)
 {
 	int err = open_view(lb);
 
@@ -268,7 +268,7 @@ static int count_entries(struct fairlead *lb, const struct static_service *commi
 
 	if (!each)
 		return unreadable(-ENOMEM);
-	err = library_count(lb, s, each);
+	err = count_service(lb, s, each);
 	for (uint32_t i = 0; !err && i < s->backend_count; i++)
 		add_counters(&entries[s->backends[i].position], &each[i]);
 	free(each);

@@ -29,6 +29,4 @@ const struct host *library_host(const struct fairlead *lb);
 const char *library_description(const struct fairlead *lb);
 /* Writes the agent's new verdicts and overrides now. After a failure fairlead_work tries again. */
 int library_refresh(struct fairlead *lb, struct error *error);
-/* The counters of each backend of a service in force. Errors are as those of fairlead_backend_counters. */
-int library_count(struct fairlead *lb, const struct static_service *service, struct fairlead_counters *each);
 #endif

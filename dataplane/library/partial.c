@@ -33,11 +33,11 @@ static uint32_t cells_of(const struct static_service *s)
 }
 
 /* Ejections and ramps are worked out for the whole plan. */
-static bool can_be_written_alone(const struct static_service *s)
+static bool can_be_written_alone(const struct fairlead *lb, const struct static_service *s)
 {
 	if (!s->has_servers || !s->backend_count)
 		return false;
-	return !s->balancing.eject_after && !s->balancing.slow_start_s;
+	return !s->balancing.eject_after && !s->balancing.slow_start_s && !outliers_has_ejected(lb->outliers, s->name);
 }
 
 static bool takes_partial_writes(const struct fairlead *lb)
@@ -55,7 +55,7 @@ bool library_is_partial(const struct fairlead *lb)
 		const struct static_service *old = &lb->committed->services[lb->changes.services[i]];
 		const struct static_service *s = &lb->staged->services[lb->changes.services[i]];
 
-		if (!can_be_written_alone(s))
+		if (!can_be_written_alone(lb, s))
 			return false;
 		if (mesh_has_names(old) || mesh_has_names(s))
 			return false;
@@ -133,7 +133,7 @@ bool library_write_updates(struct fairlead *lb)
 		if (!library_agent->update(lb, i))
 			continue;
 		library_note_change(&changes, i);
-		if (changes.all || !can_be_written_alone(&mesh->services[i]))
+		if (changes.all || !can_be_written_alone(lb, &mesh->services[i]))
 			return false;
 	}
 	return !changes.count || write_services(lb, mesh, &changes);

@@ -122,10 +122,10 @@ static int check_server(const struct static_service *s, uint32_t index, struct e
 	if (keeps_port && s->balancing.eject_after)
 		return REFUSE(".eject: replies from backends[%u] bypass the node with %s; use a health check, or fullnat or nat",
 			      index, director_forward_name(b->forward));
-	if ((s->server_options.flags & LB_POOL_PROXY) && (keeps_port || ip_address_is_loopback(b->address)))
+	if ((s->server_options.flags & LB_POOL_PROXY) && keeps_port)
 		return REFUSE(".proxy_protocol: backends[%u] cannot get the header with %s, and sees the client's address anyway; "
 			      "use fullnat or nat, or remove this key",
-			      index, director_forward_name(keeps_port ? b->forward : LB_FORWARD_LOCAL));
+			      index, director_forward_name(b->forward));
 	for (const struct dp_port *p = s->ports; keeps_port && p < s->ports + s->port_count; p++)
 		if (mesh_server_port(b, p) != p->published || (p->last && b->port))
 			return REFUSE(
@@ -231,6 +231,9 @@ static int check_server_options(const struct static_service *s, struct error *er
 
 	if ((flags & SERVER_OPTION_NO_REPLY) && check_no_reply(s, error))
 		return -EINVAL;
+	if (s->server_options.tries && !sees_replies(s))
+		return REFUSE(
+		    ".retries: with dr, ipip and gue the node sees no answer to a SYN; remove it, and use a health check");
 	SERVER_OPTIONS_FOR_EACH (option)
 		if (server_option_is_set(option, &s->server_options) && check_effect(s, option, error))
 			return -EINVAL;

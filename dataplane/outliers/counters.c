@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* From a watched backend to its entry in the tables, and to its handshake counters. */
+#include "dataplane/clock.h"
+#include "dataplane/machine/source.h"
 #include "dataplane/outcomes.h"
 #include "dataplane/outliers/watched.h"
 #include "lbtables/director/ends.h"
+#include "lbtables/director/lb_failure.h"
 #include "lbtables/rules/ring.h"
 
 static bool is_at(const struct watched *w, const struct lb_tables *t, uint32_t id)
@@ -11,7 +14,7 @@ static bool is_at(const struct watched *w, const struct lb_tables *t, uint32_t i
 
 	if (!w->is_server)
 		return t->tasks[id].addr_be == ip_address_to4(w->row.address).s_addr && t->tasks[id].ifindex;
-	return server && server->state != LB_SERVER_FREE && server->state != LB_SERVER_REMOVED && server->pool < LB_POOLS_MAX &&
+	return server && server->state != LB_SERVER_FREE && !lb_server_is_removed(server->state) && server->pool < LB_POOLS_MAX &&
 	       ntohs(server->port_be) == w->row.port &&
 	       ip_address_equals(ip_address_of6(director_server_address(server)), w->row.address) &&
 	       t->director.pools[server->pool].name == ring_name(w->row.service, strlen(w->row.service));
@@ -59,6 +62,35 @@ void watched_locate(struct watched *all, size_t count, const struct dp_view *vie
 					  : ip_address_of4((struct in_addr){w->id ? lb_task_node_address(&t->tasks[w->id]) : 0});
 }
 
+bool watched_has_just_failed(const struct watched *w, const struct dp_view *view)
+{
+	const uint32_t now = (uint32_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT);
+
+	return w->is_server && w->id && lb_has_just_failed(dp_view_tables(view)->director.state, w->id, 0, now);
+}
+
+/* A standby relays the answer, a node that has just taken over drops it (lb_defer.h), and a published port takes it for a client's. */
+uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view)
+{
+	const struct lb_tables *t = dp_view_tables(view);
+	const bool ipv6 = ip_address_is6(w->source.announced);
+	const struct lb_port *ports = ipv6 ? t->ipv6.ports : t->ports;
+	const uint32_t first = arc4random_uniform(SOURCE_PORTS);
+	const struct lb_director *director = t->director.director;
+
+	if (!ip_address_is_set(w->source.announced) || !director || LB_ONCE(director->took_over))
+		return 0;
+	if (LB_ONCE(director->defers) & LB_DEFERS_TO_HOLDER << (ipv6 ? LB_DEFERS_IPV6_SHIFT : 0))
+		return 0;
+	for (uint32_t i = 0; i < SOURCE_PORTS; i++) {
+		const uint16_t port = (uint16_t)(SOURCE_PORT_FIRST + (first + i) % SOURCE_PORTS);
+
+		if (!ports || !ports[port].ring)
+			return port;
+	}
+	return 0;
+}
+
 /* The data plane counts no payload, but segments without one are short. Very short answers cost a needless probe. */
 static bool has_sent_data(struct watched *w, const struct dp_view *view)
 {
@@ -83,5 +115,6 @@ struct outlier_counts watched_count(struct watched *w, const struct dp_view *vie
 	if (!had_totals || now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
 		return (struct outlier_counts){0};
 	return (struct outlier_counts){now.attempts - before.attempts, now.answered - before.answered, now.refused - before.refused,
-				       now.completed - before.completed, w->policy.after && has_sent_data(w, view)};
+				       now.completed - before.completed,
+				       w->policy.after && !w->policy.is_default && has_sent_data(w, view)};
 }

@@ -16,28 +16,73 @@ static bool server_serves(const struct director_server *s)
 	return s->state == LB_SERVER_ACTIVE && s->weight;
 }
 
-static void add_backends(struct outliers *outliers, const struct dp_mesh *mesh, const struct dp_service *s,
-			 struct outlier_target service)
+static bool publishes_udp(const struct dp_service *s)
 {
+	for (uint32_t i = 0; i < s->port_count; i++)
+		if (s->ports[i].protocol == IPPROTO_UDP)
+			return true;
+	return false;
+}
+
+/*
+ * The last tier of servers that counts for the limit of half. By default an ejection calls in no backup where that would end a
+ * writer's role, or move UDP flows for a fault of TCP.
+ */
+static uint32_t last_tier(const struct dp_service *s)
+{
+	uint32_t lowest = UINT32_MAX;
+
+	if (s->balancing.eject_after || !((s->server_options.flags & LB_POOL_RESETS) || publishes_udp(s)))
+		return UINT32_MAX;
 	for (uint32_t i = 0; i < s->server_count; i++)
-		service.serving += server_serves(&s->servers[i]);
-	for (uint32_t i = 0; i < s->backend_count; i++)
+		if (server_serves(&s->servers[i]) && director_tier(&s->servers[i]) < lowest)
+			lowest = director_tier(&s->servers[i]);
+	return lowest;
+}
+
+static bool ejects_by_default(const struct dp_service *s, uint32_t serving)
+{
+	if (s->balancing.eject_after || s->balancing.eject_s == BALANCING_EJECT_OFF || serving < 2)
+		return false;
+	return s->balancing.scheduler != BALANCING_FO || !(s->server_options.flags & LB_POOL_RESETS);
+}
+
+/* single_ports: those of target.ports, from the first on, that are no range's. A closed port of a range says nothing. */
+static void add_server(struct outliers *outliers, const struct dp_mesh *mesh, const struct dp_service *s,
+		       const struct director_server *server, struct outlier_target target, size_t single_ports)
+{
+	target.is_server = true;
+	target.address = address_of(server);
+	target.port = ntohs(server->port_be);
+	if (target.port) {
+		target.ports = &target.port;
+		target.port_count = single_ports = 1;
+	}
+	if (single_ports && ejects_by_default(s, target.serving)) {
+		target.port_count = single_ports;
+		target.policy = (struct outlier_policy){.after = OUTLIER_DEFAULT_AFTER,
+							.base_ms = OUTLIER_DEFAULT_PAUSE_MS,
+							.is_default = true,
+							.doubts_probes = server->forward != LB_FORWARD_FULLNAT};
+	}
+	if (target.policy.after) /* else it is never probed */
+		target.source = outlier_source_choose(mesh, s, target.address, server->forward);
+	(void)outliers_add(outliers, &target);
+}
+
+static void add_backends(struct outliers *outliers, const struct dp_mesh *mesh, const struct dp_service *s,
+			 struct outlier_target service, size_t single_ports)
+{
+	const uint32_t tier = last_tier(s);
+
+	for (uint32_t i = 0; i < s->server_count; i++)
+		service.serving += server_serves(&s->servers[i]) && director_tier(&s->servers[i]) <= tier;
+	for (uint32_t i = 0; s->balancing.eject_after && i < s->backend_count; i++)
 		service.serving += dp_backend_serves(&s->backends[i]);
 	for (uint32_t i = 0; i < s->server_count; i++) {
-		struct outlier_target target = service;
-
-		target.is_server = true;
-		target.address = address_of(&s->servers[i]);
-		target.port = ntohs(s->servers[i].port_be);
-		target.serves = server_serves(&s->servers[i]);
-		if (s->balancing.eject_after) /* else it is never probed */
-			target.source = outlier_source_choose(mesh, s, target.address, s->servers[i].forward);
-		if (target.port) {
-			target.ports = &target.port;
-			target.port_count = 1;
-		}
+		service.serves = server_serves(&s->servers[i]) && director_tier(&s->servers[i]) <= tier;
 		if (s->servers[i].forward < LB_FORWARD_DR) /* else the node sees no replies */
-			(void)outliers_add(outliers, &target);
+			add_server(outliers, mesh, s, &s->servers[i], service, single_ports);
 	}
 	for (uint32_t i = 0; i < s->backend_count; i++) {
 		service.address = ip_address_of4(s->backends[i].address);
@@ -45,6 +90,15 @@ static void add_backends(struct outliers *outliers, const struct dp_mesh *mesh, 
 		if (s->backends[i].local)
 			(void)outliers_add(outliers, &service);
 	}
+}
+
+/* Appends the first target of each TCP range, or of each single port. Returns the new count. */
+static size_t list_targets(const struct dp_service *s, bool ranges, uint16_t *ports, size_t count)
+{
+	for (const struct dp_port *p = s->ports; p < s->ports + s->port_count; p++)
+		if (p->protocol == IPPROTO_TCP && (dp_port_last(p) != p->published) == ranges)
+			ports[count++] = p->target;
+	return count;
 }
 
 int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh)
@@ -59,35 +113,36 @@ int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh)
 		return -ENOMEM;
 	for (uint32_t i = 0; i < mesh->service_count; i++) {
 		const struct dp_service *s = &mesh->services[i];
-		struct outlier_target service = {.service = s->name, .ports = ports, .options = s->balancing};
+		struct outlier_target service = {.service = s->name, .ports = ports, .policy = outlier_policy_of(&s->balancing)};
+		const size_t single_ports = list_targets(s, false, ports, 0);
 
-		for (uint32_t p = 0; p < s->port_count; p++)
-			if (s->ports[p].protocol == IPPROTO_TCP)
-				ports[service.port_count++] = s->ports[p].target;
+		service.port_count = list_targets(s, true, ports, single_ports);
 		if (service.port_count)
-			add_backends(outliers, mesh, s, service);
+			add_backends(outliers, mesh, s, service, single_ports);
 	}
 	free(ports);
 	return outliers_commit(outliers);
 }
 
+/* With the option, an ejected server loses its UDP flows too. */
 void outliers_take_out_servers(const struct outliers *outliers, const struct dp_service *s)
 {
+	const uint8_t state = s->balancing.eject_after && publishes_udp(s) ? LB_SERVER_FAILED : LB_SERVER_EJECTED;
 	struct director_server *servers = (struct director_server *)s->servers;
 
-	for (uint32_t i = 0; s->balancing.eject_after && i < s->server_count; i++)
-		if (outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
-			servers[i].state = LB_SERVER_FAILED;
+	for (uint32_t i = 0; i < s->server_count; i++)
+		if (server_serves(&servers[i]) &&
+		    outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
+			servers[i].state = state;
 }
 
-/* A failed server keeps its TCP connections but loses its bound clients. A draining backend does the same, and its node
+/* A draining backend keeps its TCP connections but loses its bound clients, and its node
  * hands on the SYNs that other nodes still send to it. Its ring must therefore lack the other nodes' ejected backends too. */
 static void take_out(const struct outliers *outliers, const struct dp_service *s)
 {
 	struct dp_backend *backends = (struct dp_backend *)s->backends;
 	bool hands_on = false;
 
-	outliers_take_out_servers(outliers, s);
 	for (uint32_t i = 0; i < s->backend_count; i++) {
 		backends[i].claimed =
 		    backends[i].local && outliers_is_claimed(outliers, s->name, ip_address_of4(backends[i].address));
@@ -105,8 +160,10 @@ int outliers_take_out(struct outliers *outliers, struct dp_plan *plan)
 {
 	const int err = outliers_set_remotes(outliers, &plan->dp) ?: outliers_watch(outliers, &plan->dp);
 
-	for (uint32_t i = 0; !err && i < plan->dp.service_count; i++)
+	for (uint32_t i = 0; !err && i < plan->dp.service_count; i++) {
+		outliers_take_out_servers(outliers, &plan->services[i]);
 		if (plan->services[i].balancing.eject_after)
 			take_out(outliers, &plan->services[i]);
+	}
 	return err;
 }

@@ -19,7 +19,10 @@ enum {
 	LOOK_MS = 100,      /* at backends with the option */
 	SURVEY_MS = 2000,   /* at all backends, through a new view */
 	SURVEYED_MAX = 512, /* backends without the option, in one survey */
+	LOOKED_MAX = 16,    /* servers with the default policy in one look, besides those that have just failed */
 	PROBES_MAX = 32,
+	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead backends */
+	ANSWERS_MAX = 256, /* that one call reads from the taps */
 	NS_PER_MS = 1000000,
 };
 
@@ -37,7 +40,9 @@ struct outliers {
 	struct rounds rounds;
 	struct dp_view *view; /* kept between looks only while a backend has the option */
 	int64_t surveys_ms;
-	size_t surveys_from, probe_count;
+	size_t surveys_from, looks_from, probe_count;
+	struct raw_taps taps;
+	bool has_probed; /* since the last survey */
 	bool report_is_stale;
 	bool awaits_apply; /* the tables lag behind the rows, so the report does too */
 };
@@ -77,19 +82,49 @@ static int probe_inside(const struct outliers *o, const struct watched *w)
 	return w->inside ? o->options.inside->probe(w->inside, w->ports, w->port_count) : -ENOENT;
 }
 
+/* Only a socket can reach the program. */
+static void begin_probe(struct outliers *o, struct watched *w)
+{
+	const size_t most = w->rule.state == OUTLIER_RETRIAL ? RETRIALS_MAX : PROBES_MAX;
+
+	if (o->probe_count >= most || !ip_address_is_set(w->dialled))
+		return;
+	w->probe = malloc(sizeof(*w->probe));
+	if (!w->probe)
+		return;
+	*w->probe = (struct outlier_probe){.address = w->dialled,
+					   .source = w->source,
+					   .needs_program = w->rule.may_hang,
+					   .timeout_ms = outlier_probe_ms(&w->rule, w->policy),
+					   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = arc4random()},
+					   .taps = &o->taps};
+	if (o->view && !w->rule.may_hang)
+		w->probe->raw.source_port = watched_raw_port(w, o->view);
+	o->probe_count++;
+	o->has_probed = true;
+}
+
+/* Returns whether there were any. */
+static bool take_answers(struct outliers *o)
+{
+	struct raw_answer answer;
+	int count = 0;
+
+	for (; count < ANSWERS_MAX && raw_taps_read(&o->taps, &answer); count++)
+		for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++)
+			if (w->probe && w->probe->raw.source_port)
+				raw_probe_take(&w->probe->raw, &answer);
+	return count;
+}
+
 static int probe_ports(struct outliers *o, struct watched *w, int64_t now_ms)
 {
 	int result;
 
 	if (w->probe && w->probe->needs_program != w->rule.may_hang)
 		end_probe(o, w);
-	if (!w->probe && o->probe_count < PROBES_MAX && ip_address_is_set(w->dialled) && (w->probe = malloc(sizeof(*w->probe)))) {
-		*w->probe = (struct outlier_probe){.address = w->dialled,
-						   .source = w->source,
-						   .needs_program = w->rule.may_hang,
-						   .timeout_ms = outlier_probe_ms(&w->rule)};
-		o->probe_count++;
-	}
+	if (!w->probe)
+		begin_probe(o, w);
 	if (!w->probe)
 		return -EAGAIN;
 	result = outlier_probe_work(w->probe, w->ports, w->port_count, o->events, now_ms);
@@ -103,13 +138,37 @@ static void probe(struct outliers *o, struct watched *w, int64_t now_ms)
 {
 	int result;
 
-	if (!outlier_probe_ms(&w->rule)) {
+	if (!outlier_probe_ms(&w->rule, w->policy)) {
 		end_probe(o, w);
 		return;
 	}
 	result = w->port_count ? probe_ports(o, w, now_ms) : probe_inside(o, w);
 	if (result >= 0)
 		outlier_probed(&w->rule, w->policy, (enum outlier_result)result, now_ms);
+}
+
+/* In a rolling restart, the server before this one is probably back, and takes up the room for an ejection. */
+static void retry_others(struct outliers *o, const struct watched *failed, int64_t now_ms)
+{
+	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
+		if (!w->row.ejected || !outlier_fails(&w->rule) || strcmp(w->row.service, failed->row.service) != 0)
+			continue;
+		end_probe(o, w);
+		w->rule.state = OUTLIER_RETRIAL;
+		probe(o, w, now_ms);
+	}
+}
+
+static void work_on_probes(struct outliers *o, bool begins, int64_t now_ms)
+{
+	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
+		const bool has_failed = outlier_fails(&w->rule);
+
+		if (begins || w->probe)
+			probe(o, w, now_ms);
+		if (!has_failed && outlier_fails(&w->rule) && w->policy.is_default)
+			retry_others(o, w, now_ms);
+	}
 }
 
 /* -- counters --------------------------------------------------------------------------------- */
@@ -130,6 +189,18 @@ static struct outlier_counts count(const struct outliers *o, struct watched *w)
 				       MAX(inside.refused, outside.refused), outside.completed, outside.has_data};
 }
 
+/* Reading a backend's counters takes system calls. Those with the default policy take turns. */
+static bool is_due(const struct outliers *o, const struct watched *w, bool is_surveyed)
+{
+	const size_t place = ((size_t)(w - o->now.at) + o->now.count - o->looks_from % o->now.count) % o->now.count;
+
+	if (!w->policy.is_default)
+		return w->policy.after || is_surveyed;
+	if (place < LOOKED_MAX || (w->id && !w->has_totals) || w->rule.state != OUTLIER_WELL)
+		return true;
+	return w->rule.attempts >= w->policy.after || (o->view && watched_has_just_failed(w, o->view));
+}
+
 static void look(struct outliers *o, int64_t now_ms)
 {
 	const bool surveys = now_ms >= o->surveys_ms;
@@ -140,6 +211,9 @@ static void look(struct outliers *o, int64_t now_ms)
 		close_view(o);
 		if (dp_view_glance(o->options.pin_dir, o->options.run_dir, &o->view, NULL))
 			o->view = NULL;
+		if (!o->has_probed && !o->probe_count)
+			raw_taps_close(&o->taps, o->events);
+		o->has_probed = false;
 	}
 	if (o->view)
 		watched_locate(o->now.at, total, o->view, surveys);
@@ -147,7 +221,7 @@ static void look(struct outliers *o, int64_t now_ms)
 		struct watched *w = &o->now.at[(o->surveys_from + i) % total];
 		struct outlier_counts counts;
 
-		if (!w->policy.after && (!surveys || i >= SURVEYED_MAX))
+		if (!is_due(o, w, surveys && i < SURVEYED_MAX))
 			continue;
 		if (surveys && w->policy.after && !w->inside && o->options.inside && (w->is_counted_inside || w->has_ipv6))
 			w->inside = o->options.inside->open(o->options.context, w->row.task_id);
@@ -156,6 +230,7 @@ static void look(struct outliers *o, int64_t now_ms)
 			outlier_observe(&w->rule, w->policy, counts, now_ms);
 	}
 	o->surveys_from += surveys ? SURVEYED_MAX : 0;
+	o->looks_from += LOOKED_MAX;
 	if (o->period_ms != LOOK_MS)
 		close_view(o);
 }
@@ -233,7 +308,9 @@ static enum outlier_result cause_of(const struct outliers *o, const struct watch
 
 static void log_change(const struct outliers *o, struct watched *w, enum outlier_result cause)
 {
-	if (cause && w->rule.ejected && (!w->row.ejected || w->logged_level != w->rule.level))
+	if (cause && w->rule.ejected && !w->row.ejected && w->policy.is_default)
+		say(o, w, "%s; ejected until it accepts them", outlier_cause_text(cause));
+	else if (cause && w->rule.ejected && (!w->row.ejected || w->logged_level != w->rule.level))
 		say(o, w, "%s; %s for %u s", outlier_cause_text(cause), w->row.ejected ? "it stays ejected" : "ejected",
 		    w->rule.level * (w->policy.base_ms / 1000));
 	else if (cause && !w->rule.ejected && (!w->row.cause || w->row.ejected))
@@ -293,13 +370,11 @@ bool outliers_work(struct outliers *o)
 	uint64_t ticks;
 	const bool looks = read(o->timer, &ticks, sizeof(ticks)) > 0;
 
-	if (!looks && !o->probe_count)
+	if (!take_answers(o) && !looks && !o->probe_count)
 		return false;
 	if (looks)
 		look(o, now_ms);
-	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++)
-		if (looks || w->probe)
-			probe(o, w, now_ms);
+	work_on_probes(o, looks, now_ms);
 	return conclude(o);
 }
 
@@ -319,6 +394,14 @@ bool outliers_is_ejected(const struct outliers *o, const char *service, struct i
 	const struct watched *w = find(&o->now, &key);
 
 	return w && w->row.ejected;
+}
+
+bool outliers_has_ejected(const struct outliers *o, const char *service)
+{
+	for (size_t i = 0; o && i < o->now.count; i++)
+		if (o->now.at[i].row.ejected && !strcmp(o->now.at[i].row.service, service))
+			return true;
+	return false;
 }
 
 bool outliers_is_claimed(const struct outliers *o, const char *service, struct ip_address address)
@@ -355,7 +438,7 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 	struct watched_list *list = &o->next;
 	struct watched w = {
 	    .row = outlier_row_key(t->service, t->address, t->port),
-	    .policy = {t->options.eject_after, t->options.eject_s * 1000U},
+	    .policy = t->policy,
 	    .is_server = t->is_server,
 	    .source = t->source,
 	    .is_counted_inside = t->is_counted_inside,
@@ -376,6 +459,7 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 		w.ports[i] = t->ports[i];
 	snprintf(w.row.task_id, sizeof(w.row.task_id), "%s", t->task_id ? t->task_id : "");
 	w.row.has_option = w.policy.after;
+	w.row.is_default = w.policy.is_default;
 	list->at[list->count++] = w;
 	return 0;
 }
@@ -385,8 +469,12 @@ static bool carry_over(struct watched *w, struct watched *old)
 {
 	const bool ejected = w->rule.ejected;
 
-	if (!old || strcmp(old->row.task_id, w->row.task_id) != 0 || old->row.has_option != w->row.has_option)
+	if (!old || strcmp(old->row.task_id, w->row.task_id) != 0)
 		return false;
+	if (old->row.has_option != w->row.has_option || old->row.is_default != w->row.is_default) {
+		w->row.ejections = w->is_server ? old->row.ejections : 0;
+		return false;
+	}
 	w->row = old->row;
 	w->logged_level = old->logged_level;
 	w->id = old->id;
@@ -423,6 +511,8 @@ static void set_period(struct outliers *o, int64_t period_ms)
 	o->period_ms = period_ms;
 	if (period_ms != LOOK_MS)
 		close_view(o);
+	if (!period_ms)
+		raw_taps_close(&o->taps, o->events);
 }
 
 int outliers_commit(struct outliers *o)
@@ -463,6 +553,7 @@ int outliers_open(const struct outliers_options *options, struct outliers **out)
 	if (!o)
 		return -ENOMEM;
 	*o = (struct outliers){.options = *options, .report_is_stale = true, .events = epoll_create1(EPOLL_CLOEXEC), .timer = -1};
+	o->taps = (struct raw_taps){{-1, -1}};
 	o->rounds = (struct rounds){.ops = options->ops, .dp = options->dp};
 	if (o->events >= 0)
 		o->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
@@ -487,6 +578,7 @@ void outliers_close(struct outliers *o)
 	clear_list(o, &o->now);
 	clear_list(o, &o->next);
 	rounds_free(&o->rounds);
+	raw_taps_close(&o->taps, o->events);
 	close_view(o);
 	if (o->timer >= 0)
 		close(o->timer);

@@ -36,6 +36,13 @@ struct outliers_options {
 int outliers_open(const struct outliers_options *options, struct outliers **out); /* 0 or a negative errno */
 void outliers_close(struct outliers *outliers);                                   /* NULL is fine */
 
+/* That of the option eject. */
+static inline struct outlier_policy outlier_policy_of(const struct balancing *options)
+{
+	return (struct outlier_policy){.after = options->eject_after,
+				       .base_ms = options->eject_after ? options->eject_s * 1000U : 0};
+}
+
 /* A backend of one service. Everything is copied. */
 struct outlier_target {
 	const char *service;
@@ -46,7 +53,7 @@ struct outlier_target {
 	struct outlier_source source; /* of its probes */
 	const uint16_t *ports;        /* the TCP ports to probe; none: it is judged from inside */
 	size_t port_count;
-	struct balancing options;
+	struct outlier_policy policy;
 	bool is_counted_inside; /* it is on an overlay network */
 	bool has_ipv6;          /* it may listen on IPv6 alone, which only a look inside shows */
 	bool serves;            /* false: it gets no new connections anyway */
@@ -71,6 +78,7 @@ void outliers_applied(struct outliers *outliers);
 /* All backends, one by one; NULL: past the last. Good until the next other call. */
 const struct outlier_row *outliers_row(const struct outliers *outliers, size_t i);
 bool outliers_is_ejected(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
+bool outliers_has_ejected(const struct outliers *outliers, const char *service); /* outliers may be NULL */
 bool outliers_is_claimed(const struct outliers *outliers, const char *service, struct ip_address address);
 /* Ejected or about to be, by its node's last answer. That is current only while a backend of the service fails here. */
 bool outliers_remote_is_out(const struct outliers *outliers, const char *service, struct dp_remote backend);

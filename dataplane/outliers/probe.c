@@ -90,10 +90,29 @@ static int collect(struct outlier_probe *probe, int events, int64_t now_ms)
 	return -EINPROGRESS;
 }
 
+static int work_raw(struct outlier_probe *probe, const uint16_t *ports, size_t count, int events, int64_t now_ms)
+{
+	if (!probe->ends_ms) {
+		const int err = raw_probe_send(&probe->raw, ports, count, probe->taps, events);
+
+		probe->ends_ms = now_ms + probe->timeout_ms;
+		if (err)
+			return take_error(probe, -err) ?: OUTLIER_IGNORES;
+	}
+	if (probe->raw.is_accepted)
+		return OUTLIER_ACCEPTS;
+	if (probe->raw.refusals >= count)
+		return OUTLIER_REFUSES;
+	return now_ms < probe->ends_ms ? -EINPROGRESS : OUTLIER_IGNORES;
+}
+
 int outlier_probe_work(struct outlier_probe *probe, const uint16_t *ports, size_t count, int events, int64_t now_ms)
 {
-	int result = collect(probe, events, now_ms);
+	int result;
 
+	if (probe->raw.source_port)
+		return work_raw(probe, ports, count, events, now_ms);
+	result = collect(probe, events, now_ms);
 	if (result == -EINPROGRESS && !probe->socket_count) {
 		probe->ends_ms = now_ms + probe->timeout_ms;
 		while (result == -EINPROGRESS && probe->next < count && probe->socket_count < OUTLIER_PROBE_SOCKETS)

@@ -4,6 +4,7 @@
 /* Finds out whether a backend accepts a TCP connection at any of its ports. No call blocks. */
 #include <poll.h>
 
+#include "dataplane/outliers/raw_probe.h"
 #include "dataplane/outliers/source.h"
 #include "lbtables/rules/outlier.h"
 
@@ -13,7 +14,10 @@ struct outlier_probe {
 	struct ip_address address;
 	struct outlier_source source;
 	bool needs_program; /* it half-closes the connection, and waits for data or a close */
-	int64_t timeout_ms, ends_ms;
+	int64_t timeout_ms;
+	struct raw_probe raw; /* with a source port, it takes the place of the sockets */
+	struct raw_taps *taps;
+	int64_t ends_ms;
 	size_t next; /* of the ports */
 	bool ignored, hung;
 	struct pollfd sockets[OUTLIER_PROBE_SOCKETS];
@@ -21,7 +25,7 @@ struct outlier_probe {
 };
 
 /*
- * A probe starts as zeros but for its first four fields. Call this, with the same ports, until it returns other than
+ * A probe starts as zeros but for its first six fields. Call this, with the same ports, until it returns other than
  * -EINPROGRESS: an enum outlier_result, or a negative errno if the node lacks the means. Its sockets make the epoll
  * set `events` readable, and are closed by then.
  */

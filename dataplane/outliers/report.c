@@ -95,7 +95,7 @@ int outlier_report_write(const char *run_dir, const struct outlier_row *(*row_at
 	snprintf(path, sizeof(path), "%s/outliers", run_dir ? run_dir : DP_RUN_DIR);
 	snprintf(draft, sizeof(draft), "%s.new", path);
 	for (size_t i = 0; (row = row_at(list, i)); i++) {
-		if (!row->has_option && !row->cause)
+		if (!row->cause && (!row->has_option || (row->is_default && !row->ejections)))
 			continue;
 		if (!f && !(f = fopen(draft, "we")))
 			return -errno;

@@ -17,10 +17,11 @@ struct outlier_row {
 	char task_id[OUTLIER_NAME_SIZE]; /* "" outside a cluster, and in the file */
 	struct ip_address address;       /* as in the tables */
 	uint16_t port;                   /* a server's own; 0: none */
-	bool has_option, ejected;
-	enum outlier_result cause; /* OUTLIER_ACCEPTS: it does not fail */
-	uint64_t ejections;        /* since the daemon started */
-	int64_t since_ms;          /* by the wall clock, while it fails */
+	bool has_option, ejected;        /* a server has the option by default */
+	bool is_default;                 /* then it has a line only from its first failure on. Not in the file */
+	enum outlier_result cause;       /* OUTLIER_ACCEPTS: it does not fail */
+	uint64_t ejections;              /* since the daemon started */
+	int64_t since_ms;                /* by the wall clock, while it fails */
 };
 
 /* Sorted by outlier_row_compare. */

@@ -47,6 +47,8 @@ struct outlier_source outlier_source_choose(const struct dp_mesh *mesh, const st
 
 		if (!moves(mesh, source))
 			return (struct outlier_source){.address = source, .is_for_fullnat = true};
+		if (!i)
+			of_route.announced = source;
 	}
 	if (mesh->substitute_count)
 		of_route.address = dp_substitute(mesh->substitutes, mesh->substitute_count, source_towards(server));

@@ -31,6 +31,10 @@ struct watched {
 /* Finds the backends in the tables, unless all are still where they were. Between searches, pass search = false to
  * skip those that are missing. */
 void watched_locate(struct watched *all, size_t count, const struct dp_view *view, bool search);
+/* Has the data plane just seen this server fail a handshake? */
+bool watched_has_just_failed(const struct watched *w, const struct dp_view *view);
+/* A source port for a probe from the announced source. 0: this node would not get the answer. */
+uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view);
 /* What the data plane has counted since the previous call. */
 struct outlier_counts watched_count(struct watched *w, const struct dp_view *view);
 #endif

@@ -106,7 +106,7 @@ static bool must_move(const struct import *i, const struct entry *e)
 {
 	const uint8_t state = server_of(i, e)->state;
 
-	return (e->conn.word & (LB_CONN_UDP | LB_CONN_BINDING)) && state != LB_SERVER_ACTIVE && state != LB_SERVER_DRAIN;
+	return (e->conn.word & (LB_CONN_UDP | LB_CONN_BINDING)) && !lb_server_keeps_udp(state);
 }
 
 /* A holder that cannot send opens flows that lead nowhere, and its successor opens them again within a second. */

@@ -202,7 +202,7 @@ static uint32_t search_server(const struct lb_director_tables *t, const struct c
 	for (uint32_t id = (t->server_count ?: LB_SERVERS_MAX) - 1; id; id--) {
 		if (!is_server_of(t, id, copy))
 			continue;
-		if (t->servers[id].state != LB_SERVER_REMOVED)
+		if (!lb_server_is_removed(t->servers[id].state))
 			return id;
 		if (!removed)
 			removed = id;

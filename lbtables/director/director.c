@@ -142,11 +142,18 @@ struct plan {
 	uint16_t owners[]; /* ring_size; by position */
 };
 
+static bool has_same_endpoint(const struct lb_server *entry, const struct director_server *s)
+{
+	if (entry->port_be != s->port_be)
+		return false;
+	if (s->addr_be)
+		return entry->addr_be == s->addr_be && !lb_server_is_ipv6(entry);
+	return lb_addr6_equal(entry->addr6, address6_pack(&s->address6));
+}
+
 static bool is_same(const struct lb_server *entry, const struct director_server *s)
 {
-	return (s->addr_be ? entry->addr_be == s->addr_be && !lb_server_is_ipv6(entry)
-			   : lb_addr6_equal(entry->addr6, address6_pack(&s->address6))) &&
-	       entry->port_be == s->port_be && entry->forward == s->forward && entry->tunnel_port_be == s->tunnel_port_be;
+	return has_same_endpoint(entry, s) && entry->forward == s->forward && entry->tunnel_port_be == s->tunnel_port_be;
 }
 
 static bool has_ipv6_server(const struct director_service *service)
@@ -162,37 +169,67 @@ static uint8_t state_of(const struct director_server *s)
 	return s->state == LB_SERVER_ACTIVE && !s->weight ? LB_SERVER_DRAIN : s->state;
 }
 
-/* Only the lowest tier that has an active server takes new flows. */
-static uint32_t tier_of(const struct director_server *s)
+/* The heaviest active server of the lowest tier, or NULL. */
+static const struct director_server *find_best(const struct plan *plan)
 {
-	return s->backup ? 1U + s->rank : 0;
+	const struct director_server *best = NULL;
+
+	for (uint32_t i = 0; i < plan->count; i++) {
+		const struct director_server *s = plan->server[i];
+
+		if (state_of(s) != LB_SERVER_ACTIVE || (best && director_tier(s) > director_tier(best)))
+			continue;
+		if (!best || director_tier(s) < director_tier(best) || s->weight > best->weight)
+			best = s;
+	}
+	return best;
+}
+
+/* Does the server have the role of the best one? With fo and on_down reset, no other has. */
+static bool shares_role(const struct director_service *service, const struct director_server *s, const struct director_server *best)
+{
+	if (service->balancing.scheduler == BALANCING_FO && (service->options.flags & LB_POOL_RESETS))
+		return s == best;
+	return director_tier(s) == director_tier(best);
+}
+
+/* A server that has lost its role by failing is no retry's last resort, and with on_down reset it keeps no connection. */
+static uint8_t state_beside(const struct director_service *service, const struct director_server *s,
+			    const struct director_server *best)
+{
+	const uint8_t state = state_of(s);
+
+	if (!best || shares_role(service, s, best))
+		return state;
+	if (state == LB_SERVER_ACTIVE)
+		return LB_SERVER_STANDBY;
+	if (state == LB_SERVER_EJECTED || state == LB_SERVER_FAILED)
+		return director_failed_state(&service->options);
+	return state;
 }
 
 /* States and shares of the ring. Names leave forward out, so that nodes that reach a server differently agree. */
 static int plan_servers(struct plan *plan, const struct director_service *service)
 {
-	uint32_t serving_tier = UINT32_MAX;
+	const struct director_server *best;
 
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct director_server *s = plan->server[i] = &service->servers[plan->count - 1 - i];
 
-		if (state_of(s) == LB_SERVER_ACTIVE && tier_of(s) < serving_tier)
-			serving_tier = tier_of(s);
 		if (s->is_director && s->forward == LB_FORWARD_LOCAL) { /* for lb_pool_own */
 			plan->server[i] = plan->server[0];
 			plan->server[0] = s;
 		}
 	}
+	best = find_best(plan);
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct director_server *s = plan->server[i];
 		const struct lb_addr6 addr6 = address6_pack(&s->address6);
 		const uint64_t identity[] = {(uint64_t)s->port_be << 32 | s->addr_be, addr6.half[0], addr6.half[1]};
 
-		plan->state[i] = state_of(s);
-		if (tier_of(s) > serving_tier && plan->state[i] == LB_SERVER_ACTIVE)
-			plan->state[i] = LB_SERVER_STANDBY;
+		plan->state[i] = state_beside(service, s, best);
 		plan->shares[i].name = ring_name(identity, s->addr_be ? sizeof(*identity) : sizeof(identity));
-		plan->shares[i].weight = plan->state[i] == LB_SERVER_ACTIVE ? s->weight : 0;
+		plan->shares[i].weight = plan->state[i] == LB_SERVER_ACTIVE || plan->state[i] == LB_SERVER_EJECTED ? s->weight : 0;
 		for (uint32_t j = 0; j < i; j++)
 			if (plan->shares[j].name == plan->shares[i].name)
 				return -EINVAL;
@@ -387,7 +424,19 @@ static void write_servers(struct lb_director_tables *t, const struct plan *plan,
 	}
 }
 
-static void lower_servers(struct lb_director_tables *t, const struct plan *plan)
+/* With on_down reset a server that leaves has lost its role, unless the service only reaches it in another way now. */
+static void remove_server(struct lb_server *entry, const struct director_service *service)
+{
+	bool keeps_connections = !(service->options.flags & LB_POOL_RESETS);
+
+	if (lb_server_is_removed(entry->state))
+		return;
+	for (uint32_t i = 0; i < service->server_count && !keeps_connections; i++)
+		keeps_connections = has_same_endpoint(entry, &service->servers[i]);
+	STORE(entry->state, keeps_connections ? LB_SERVER_REMOVED : LB_SERVER_DISMISSED);
+}
+
+static void lower_servers(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service)
 {
 	uint64_t listed[LB_SERVERS_MAX / 64] = {0};
 
@@ -399,7 +448,7 @@ static void lower_servers(struct lb_director_tables *t, const struct plan *plan)
 	for (uint32_t id = 1; !plan->keeps_members && id < LB_SERVERS_MAX; id++)
 		if (t->servers[id].pool == plan->pool && t->servers[id].state != LB_SERVER_FREE &&
 		    !(listed[id / 64] >> (id % 64) & 1))
-			STORE(t->servers[id].state, LB_SERVER_REMOVED);
+			remove_server(&t->servers[id], service);
 }
 
 static uint32_t common_divisor(uint32_t a, uint32_t b)
@@ -475,6 +524,7 @@ static void write_options(struct lb_pool *pool, const struct director_service *s
 	STORE(pool->prefix6, b->affinity_s && b->affinity_prefix6 ? b->affinity_prefix6 : (uint8_t)BALANCING_AFFINITY_PREFIX6);
 	STORE(pool->has_ipv6, has_ipv6_server(service));
 	STORE(pool->affinity_ticks, ticks_of(b->affinity_s));
+	STORE(pool->tries, (uint8_t)service->options.tries);
 	STORE(pool->tcp_ticks, ticks_of(service->options.tcp_timeout_s));
 	STORE(pool->udp_ticks, ticks_of(service->options.udp_timeout_s));
 	STORE(pool->options, (uint16_t)(service->options.flags | (is_by_arp ? LB_POOL_BY_ARP : 0)));
@@ -528,7 +578,7 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 		write_servers(t, plan, service, added, context);
 		if (changes)
 			write_cells(t, plan, service);
-		lower_servers(t, plan);
+		lower_servers(t, plan, service);
 		err = (int)plan->pool;
 	}
 	free(plan);
@@ -547,7 +597,7 @@ uint32_t director_shed(struct lb_director_tables *t, const struct director_servi
 		for (uint32_t i = 0; i < service->server_count && !stays; i++)
 			stays = is_same(s, &service->servers[i]);
 		if (!stays)
-			STORE(s->state, LB_SERVER_REMOVED);
+			remove_server(s, service);
 	}
 	if (lb_run_count(t->pools[pool].ring) != director_ring_size(service)) {
 		t->pools[pool].digest = DIGEST_STALE;

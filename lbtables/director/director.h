@@ -27,12 +27,18 @@ struct director_server {
 	uint32_t max_connections; /* 0: the service's */
 	uint16_t weight;          /* 0 drains */
 	uint8_t forward;          /* enum lb_forward */
-	uint8_t state;            /* LB_SERVER_ACTIVE, _DRAIN, _FAILED or _DOWN */
+	uint8_t state;            /* LB_SERVER_ACTIVE, _DRAIN, _FAILED, _DOWN or _EJECTED */
 	bool backup;              /* takes new flows only while no other server does */
 	bool is_director;         /* as in struct lb_server */
 	uint16_t rank;            /* of a backup: it takes new flows only while none of a lower rank does */
 };
 _Static_assert(sizeof(struct director_server) == 36, "no padding, because digests read all bytes");
+
+/* Only the lowest tier that has an active server takes new flows. */
+static inline uint32_t director_tier(const struct director_server *server)
+{
+	return server->backup ? 1U + server->rank : 0;
+}
 
 /* Why the server cannot take clients of these families (BALANCING_IPV*), and the cure. NULL: it can. */
 const char *director_refusal(const struct director_server *server, uint8_t families);
@@ -42,6 +48,7 @@ struct director_options {
 	uint32_t tcp_timeout_s, udp_timeout_s; /* 0: those of struct director_config */
 	uint32_t flags;                        /* LB_POOL_PROXY and the like */
 	uint32_t gue_port;                     /* 0: DIRECTOR_GUE_PORT */
+	uint32_t tries;                        /* as in struct lb_pool */
 };
 
 /* Of a server whose health check fails. */
@@ -128,6 +135,8 @@ void director_collect(struct lb_director_tables *t, uint64_t now_ns);
  * the load into open connections and UDP flows in use. It reads the whole table.
  */
 void director_correct_active(const struct lb_director_tables *t, uint64_t now_ns, int32_t counts[LB_SERVERS_MAX]);
+/* Adds to counts the flows and bindings that keep a draining server from being stopped. It reads the whole table. */
+void director_count_uses(const struct lb_director_tables *t, uint64_t now_ns, uint32_t counts[LB_SERVERS_MAX]);
 
 /*
  * Brings a larger flow table, with a struct lb_director and loads of its own, up to date with one that it replaces.

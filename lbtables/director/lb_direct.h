@@ -9,7 +9,6 @@
  */
 #include "lbtables/director/lb_datagram.h"
 #include "lbtables/director/lb_defer.h"
-#include "lbtables/director/lb_task_share.h"
 #include "lbtables/director/lb_track.h"
 
 enum { LB_PROTO_IPIP = 4, LB_PROTO_IPV6 = 41 };
@@ -19,10 +18,18 @@ lb_inline uint32_t lb_tunnel_length(uint32_t forward)
 	return forward == LB_FORWARD_IPIP ? LB_IPIP_LEN : forward == LB_FORWARD_GUE ? LB_GUE_LEN : 0;
 }
 
+/* The state of a flow's server, in which one that has lost its role counts as down. */
+lb_cold uint32_t lb_direct_server_state(struct lb_env *env, uint64_t word)
+{
+	const struct lb_server *server = env ? lb_env_server(env, lb_conn_server(word)) : (const struct lb_server *)0;
+
+	return !server || lb_direct_is_cut_off(env, word) ? (uint32_t)LB_SERVER_DOWN : LB_ONCE(server->state);
+}
+
 /*
- * Does a client's packet begin a new flow, although it has one? A repeated SYN stays with a server that may answer. A
- * draining server keeps the flow only if the node has seen it answer, or the SYN is recent. A client's reset before any answer may
- * have ended the server's earlier handshake on the source port, so the repeated SYN keeps that port.
+ * Does a client's packet begin a new flow, although it has one? lb_retry.h judges the SYNs of a handshake that its client has not
+ * ended. A client's reset before any answer may have ended the server's earlier handshake on the source port, so the repeated SYN
+ * keeps that port.
  */
 lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_state)
 {
@@ -31,10 +38,12 @@ lb_inline bool lb_direct_is_over(const struct lb_directed *d, uint32_t server_st
 	    (word & (LB_CONN_CLOSING | LB_CONN_ANSWERED)) == LB_CONN_RESET && lb_conn_is_masqueraded(&d->flow.conn);
 
 	if (word & LB_CONN_UDP)
-		return server_state > LB_SERVER_DRAIN;
+		return !lb_server_keeps_udp(server_state);
 	if (!d->opening)
 		return false;
-	if (((word & LB_CONN_CLOSING) && !keeps_port) || server_state == LB_SERVER_DOWN)
+	if (lb_conn_is_half_open(word))
+		return (word & LB_CONN_CLOSING) && !(word & LB_CONN_ABORTED) && !keeps_port;
+	if ((word & LB_CONN_CLOSING) || server_state == LB_SERVER_DOWN)
 		return true;
 	return server_state > (word & LB_CONN_ANSWERED ? LB_SERVER_DRAIN : LB_SERVER_ACTIVE) &&
 	       lb_conn_idle(word, d->now) >= LB_TICKS_SETTLED;
@@ -59,12 +68,11 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 	d->opening = lb_is_opening(p);
 	d->placed = p->ttl == LB_TTL_PLACED;
 	d->ring = port.ring;
-	d->last = 0;
+	lb_open_reset(d);
 	if (LB_PEEK(director->defers) && lb_is_for_holder(env, d, p->ipv6))
 		return lb_is_for_kernel(env, d, p->ipv6) ? LB_DIRECT_LEAVE : lb_direct_to_holder(env, d, p);
 	if (lb_conn_lookup(env, director, &d->flow)) {
-		const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
-		const uint32_t state = server ? LB_ONCE(server->state) : (uint32_t)LB_SERVER_DOWN;
+		const uint32_t state = lb_direct_server_state(env, d->flow.conn.word);
 
 		if ((d->flow.conn.word & LB_CONN_ROUTED) && lb_is_for_kernel(env, d, p->ipv6))
 			return LB_DIRECT_LEAVE;
@@ -73,7 +81,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))
 				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 			d->last = lb_probe_last_of(director, &d->flow.conn, d->now);
-		} else if (state == LB_SERVER_DOWN && !p->icmp) {
+		} else if (state == LB_SERVER_DOWN && !p->icmp && !d->opening) {
 			d->state = LB_CONN_RESET;
 			if (lb_direct_note(env, d, 0)) {
 				d->state = lb_direct_state(p->tcp_flags, 0);
@@ -365,25 +373,43 @@ lb_cold int lb_direct_is_from_local(struct lb_env *env, struct lb_directed *d, u
 	return server && server->addr_be == source_be;
 }
 
-/* A packet that the node's own kernel sends or forwards. True: it is a local server's reply, and is to be translated.
- * Else d->reason says whether it is to be dropped as LB_REASON_DROP_NO_REPLY. */
-lb_inline bool lb_direct_local_reply(struct lb_env *env, const struct lb_director *director, uint8_t *ip, const uint8_t *end,
-				     uint32_t room, bool forwarded, struct lb_ip *p, struct lb_directed *d)
+/* What follows its lookup in either family. A reply whose flow has ended is the kernel's own affair. */
+lb_inline int lb_direct_local_found(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, uint32_t at, int action,
+				    int opened)
 {
-	d->reason = LB_REASON_NOT_OURS;
-	if (lb_parse_ip(p, ip, end, room) != LB_PARSED_OK || lb_parse_l4(p, end) != LB_PARSED_OK)
-		return false;
-	lb_direct_key(d, p, (uint64_t)p->daddr_be << 32, LB_CONN_REPLY);
-	if (forwarded && !p->fragment_later && !lb_direct_is_from_local(env, d, p->saddr_be))
-		return false;
-	if (p->fragment_later ? !lb_direct_find_fragment(env, lb_fragment_of(d, p))
-			      : lb_direct_reply(env, director, d, p, d->flow.conn.addrs) != LB_DIRECT_TO_CLIENT)
-		return false;
-	if (d->flow.conn.word & LB_CONN_IPV6)
-		return false;
+	d->segment.link = (uint8_t)at;
+	if (action == LB_DIRECT_DROP && opened == LB_DIRECT_SKIP && d->reason == LB_REASON_DROP_SERVER_STALE)
+		return LB_DIRECT_SKIP;
+	if (action != LB_DIRECT_TO_CLIENT)
+		return action == LB_DIRECT_TRACK || action == LB_DIRECT_DROP ? action : LB_DIRECT_SKIP;
 	if (p->fragment_first)
 		lb_direct_note_fragment(env, lb_fragment_of(d, p));
 	d->reason = LB_REASON_SERVER_REPLY;
-	return true;
+	return action;
+}
+
+/*
+ * A packet that the node's own kernel sends or forwards, with its IP header at that offset. LB_DIRECT_TO_CLIENT: it is a local
+ * server's reply, and is to be translated. After LB_DIRECT_TRACK the target calls lb_track_reply, and this again with the result as
+ * `opened`, as for lb_direct_find. Else it returns LB_DIRECT_DROP or LB_DIRECT_SKIP.
+ */
+lb_inline int lb_direct_local_reply(struct lb_env *env, const struct lb_director *director, const struct lb_frame *frame,
+				    uint32_t at, bool forwarded, struct lb_ip *p, struct lb_directed *d, int opened)
+{
+	int action = opened;
+
+	if (lb_parse_ip(p, frame->data + at, frame->end, frame->length - at) != LB_PARSED_OK ||
+	    lb_parse_l4(p, frame->end) != LB_PARSED_OK)
+		return LB_DIRECT_SKIP;
+	if (opened == LB_DIRECT_SKIP) {
+		lb_direct_key(d, p, (uint64_t)p->daddr_be << 32, LB_CONN_REPLY);
+		if (p->fragment_later)
+			action = lb_direct_find_fragment(env, lb_fragment_of(d, p)) ? LB_DIRECT_TO_CLIENT : LB_DIRECT_SKIP;
+		else if (!forwarded || lb_direct_is_from_local(env, d, p->saddr_be))
+			action = lb_direct_reply(env, director, d, p, d->flow.conn.addrs);
+	}
+	if (d->flow.conn.word & LB_CONN_IPV6)
+		return LB_DIRECT_SKIP;
+	return lb_direct_local_found(env, d, p, at, action, opened);
 }
 #endif

@@ -171,7 +171,7 @@ lb_cold int lb_direct6_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct
 	d->flow.conn.word |= LB_ONCE(pool->affinity_ticks) ? LB_CONN_BOUND : 0U;
 	d->now = LB_ENV_TICK(env);
 	d->repeat = LB_REPEAT_NO;
-	d->last = 0;
+	lb_open_reset(d);
 	return lb_open_picked(env, hook, d);
 }
 
@@ -234,28 +234,26 @@ lb_inline int lb_direct6_opened(struct lb_env *env, const struct lb_frame *frame
 }
 
 /* As lb_direct_local_reply, for an IPv6 packet at that offset. lb_direct6_route follows. */
-lb_inline bool lb_direct6_local_reply(struct lb_env *env, const struct lb_frame *frame, uint32_t at, bool forwarded,
-				      struct lb_directed *d)
+lb_inline int lb_direct6_local_reply(struct lb_env *env, const struct lb_frame *frame, uint32_t at, bool forwarded,
+				     struct lb_directed *d, int opened)
 {
 	const struct lb_director *director = lb_env_director(env);
 	struct lb_directed6 *d6 = LB_ENV_DIRECTED6(env);
 	const struct lb_packet6 *p6 = lb_packet6(env);
 	struct lb_ip p = {0};
+	int action = opened;
 
-	d->reason = LB_REASON_NOT_OURS;
 	if (!director || !d6 || !p6 || !lb_direct6_parse(env, frame, at, true, &p))
-		return false;
+		return LB_DIRECT_SKIP;
 	d6->ipv6 = true;
 	d6->total = p.total;
 	p.addrs = (uint64_t)lb_conn_name(director, p6->frontend) << 32;
-	lb_direct_key(d, &p, p.addrs, LB_CONN_REPLY);
-	if (forwarded && !p.fragment_later && !lb_direct_is_from_local(env, d, lb_conn_name(director, p6->client)))
-		return false;
-	if (lb_direct6_reply(env, director, d, &p) != LB_DIRECT_TO_CLIENT)
-		return false;
-	if (p.fragment_first)
-		lb_direct_note_fragment(env, lb_fragment_of(d, &p));
-	return true;
+	if (opened == LB_DIRECT_SKIP) {
+		lb_direct_key(d, &p, p.addrs, LB_CONN_REPLY);
+		if (!forwarded || p.fragment_later || lb_direct_is_from_local(env, d, lb_conn_name(director, p6->client)))
+			action = lb_direct6_reply(env, director, d, &p);
+	}
+	return lb_direct_local_found(env, d, &p, at, action, opened);
 }
 
 /* Does the packet of this entry leave as IPv6? Inside a tunnel it keeps its family. */

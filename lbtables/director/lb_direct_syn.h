@@ -13,11 +13,12 @@ lb_inline void lb_direct_syn_describe(struct lb_env *env, const struct lb_frame 
 	lb_direct_fast_key(frame, LB_CONN_LIVE, &d->flow.conn);
 	lb_segment_locate(&d->segment, &p);
 	lb_numbers_glance(&d->segment.numbers, p.l4, frame->end, p.total - (uint32_t)LB_IP_MIN);
+	d->segment.has_payload = lb_tcp_payload(p.l4, p.total - (uint32_t)LB_IP_MIN);
 	d->ring = port.ring;
 	d->target_port_be = port.target_port_be;
 	d->opening = true;
 	d->placed = false;
-	d->last = 0;
+	lb_open_reset(d);
 	d->state = lb_direct_state(LB_TCP_SYN, 0);
 	d->now = LB_ENV_TICK(env);
 }

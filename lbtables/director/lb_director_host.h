@@ -112,18 +112,34 @@ static inline int lb_host_direct(struct lb_env *env, struct lb_host_frame *f, st
 	}
 }
 
-/* A frame that the node's kernel sends. True: it was a local server's reply, and has been translated. */
-static inline bool lb_host_local_reply(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
+/* After LB_DIRECT_TRACK for a frame that the node's kernel sends. */
+static inline int lb_host_track_local(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
 {
+	struct lb_frame frame = {f->bytes + f->head, f->bytes + f->head + f->length, f->length};
+	const int action = lb_track_reply(env, &frame, d);
+
+	return action == LB_DIRECT_EDIT ? lb_host_edit(f, d) : action;
+}
+
+/* A frame that the node's kernel sends. Returns as lb_direct_local_reply, and translates a local server's reply. */
+static inline int lb_host_local_reply(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
+{
+	struct lb_frame frame = {f->bytes + f->head, f->bytes + f->head + f->length, f->length};
 	const struct lb_director *director = lb_env_director(env);
-	uint8_t *eth = f->bytes + f->head;
 	struct lb_verdict v = {0};
 	struct lb_ip p;
+	int action;
 
-	if (!director || f->length < LB_ETH_LEN || lb_load16(eth + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE ||
-	    !lb_direct_local_reply(env, director, eth + LB_AT_IP, eth + f->length, f->length - LB_ETH_LEN, false, &p, d))
-		return false;
-	lb_direct_forward(env, &p, d, true, 0, &v);
-	return true;
+	if (!director || f->length < LB_ETH_LEN || lb_load16(frame.data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV4_BE)
+		return LB_DIRECT_SKIP;
+	action = lb_direct_local_reply(env, director, &frame, LB_ETH_LEN, false, &p, d, LB_DIRECT_SKIP);
+	if (action == LB_DIRECT_TRACK) {
+		action = lb_host_track_local(env, f, d);
+		frame = (struct lb_frame){f->bytes + f->head, f->bytes + f->head + f->length, f->length};
+		action = lb_direct_local_reply(env, director, &frame, LB_ETH_LEN, false, &p, d, action);
+	}
+	if (action == LB_DIRECT_TO_CLIENT)
+		lb_direct_forward(env, &p, d, true, 0, &v);
+	return action;
 }
 #endif

@@ -101,19 +101,36 @@ static inline int lb_host_direct_any(struct lb_env *env, struct lb_host_frame *f
 	return action;
 }
 
-/* As lb_host_local_reply. */
-static inline bool lb_host_local_reply_any(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
+static inline int lb_host_local_reply6(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
 {
 	struct lb_frame frame = lb_host_frame_of(f);
+	int action;
+
+	if (!lb_parse6(env, &frame, LB_ETH_LEN, false))
+		return LB_DIRECT_SKIP;
+	action = lb_direct6_local_reply(env, &frame, LB_ETH_LEN, false, d, LB_DIRECT_SKIP);
+	if (action == LB_DIRECT_TRACK) {
+		action = lb_host_track_local(env, f, d);
+		frame = lb_host_frame_of(f);
+		lb_parse6(env, &frame, LB_ETH_LEN, false);
+		action = lb_direct6_local_reply(env, &frame, LB_ETH_LEN, false, d, action);
+	}
+	if (action != LB_DIRECT_TO_CLIENT)
+		return action;
+	return lb_direct6_route(env, d) == LB_DIRECT_TO_CLIENT ? lb_host_forward6(env, f, d, action, 0) : LB_DIRECT_SKIP;
+}
+
+/* As lb_host_local_reply. */
+static inline int lb_host_local_reply_any(struct lb_env *env, struct lb_host_frame *f, struct lb_directed *d)
+{
+	const struct lb_frame frame = lb_host_frame_of(f);
 	struct lb_directed6 d6 = {0};
-	bool translated;
+	int action;
 
 	if (!lb_is_ipv6_frame(&frame))
 		return lb_host_local_reply(env, f, d);
-	translated = lb_host_enter6(env, &d6) && lb_parse6(env, &frame, LB_ETH_LEN, false) &&
-		     lb_direct6_local_reply(env, &frame, LB_ETH_LEN, false, d) && lb_direct6_route(env, d) == LB_DIRECT_TO_CLIENT &&
-		     lb_host_forward6(env, f, d, LB_DIRECT_TO_CLIENT, 0) == LB_DIRECT_TO_CLIENT;
+	action = lb_host_enter6(env, &d6) ? lb_host_local_reply6(env, f, d) : LB_DIRECT_SKIP;
 	lb_host_enter6(env, NULL);
-	return translated;
+	return action;
 }
 #endif

@@ -31,6 +31,8 @@ enum {
 	LB_LINE_SHIFT = 3,       /* a cache line has 2^3 words */
 	LB_IP_ID_COUNTERS = 64,
 	LB_COLLISIONS = 1024,
+	LB_FAILURES = 256,
+	LB_RETRIES_DEFAULT = 2,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
 	LB_GUE_LEN = 20 + 8 + 4, /* to an IPv6 server both are LB_IP6_GROWTH longer */
@@ -109,6 +111,7 @@ struct lb_director_state {
 	uint64_t ip_ids[LB_IP_ID_COUNTERS << LB_LINE_SHIFT]; /* lb_datagram.h */
 	struct lb_port_loans loans;
 	struct lb_collision collisions[LB_COLLISIONS];
+	uint64_t failures[LB_FAILURES]; /* lb_failure.h */
 };
 
 /* Where a word lies in an array of count, so that neighbouring ids get different cache lines. */
@@ -166,11 +169,12 @@ enum { LB_POOL_SHARE_SHIFT = 8, LB_POOL_LAST_SHARE_SHIFT = 12, LB_POOL_SHARES_MA
 
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
 struct lb_pool {
-	uint64_t members;  /* in the order of IPVS's list: the last configured server comes first */
-	uint64_t ring;     /* empty unless the scheduler hashes */
-	uint64_t reserved; /* the programs of earlier releases write it */
-	uint64_t name;     /* hash of the service's name; 0: the entry is free */
-	uint64_t digest;   /* the writer's: of the input of members and ring */
+	uint64_t members;    /* in the order of IPVS's list: the last configured server comes first */
+	uint64_t ring;       /* empty unless the scheduler hashes */
+	uint8_t reserved[7]; /* the programs of earlier releases write it, and zeros into the next byte */
+	uint8_t tries;       /* of a handshake; 0: the default */
+	uint64_t name;       /* hash of the service's name; 0: the entry is free */
+	uint64_t digest;     /* the writer's: of the input of members and ring */
 	uint32_t affinity_ticks;
 	uint16_t top, step; /* wrr: the first round's least weight, and the distance between rounds. rr: 0 */
 	uint8_t scheduler;  /* enum lb_pool_scheduler */
@@ -183,6 +187,13 @@ struct lb_pool {
 	uint32_t sources_be[LB_POOL_SOURCES_MAX];
 };
 _Static_assert(sizeof(struct lb_pool) == 320, "");
+
+lb_inline uint32_t lb_pool_retries(const struct lb_pool *pool)
+{
+	const uint32_t tries = LB_ONCE(pool->tries);
+
+	return tries ? tries - 1 : (uint32_t)LB_RETRIES_DEFAULT;
+}
 
 struct lb_pool6 {
 	uint64_t source_count;
@@ -206,7 +217,28 @@ enum lb_server_state {
 	LB_SERVER_STANDBY, /* a backup that is not needed */
 	LB_SERVER_REMOVED, /* the entry is freed when its last flow ends */
 	LB_SERVER_DOWN,    /* its connections are reset */
+	/* It fails handshakes. It keeps its place in the ring and takes UDP, but a SYN only as a retry's last resort. */
+	LB_SERVER_EJECTED,
+	LB_SERVER_DISMISSED, /* removed, and its connections are reset */
 };
+
+lb_inline bool lb_server_is_removed(uint32_t state)
+{
+	return state == LB_SERVER_REMOVED || state == LB_SERVER_DISMISSED;
+}
+
+lb_inline bool lb_server_keeps_udp(uint32_t state)
+{
+	return state == LB_SERVER_ACTIVE || state == LB_SERVER_DRAIN || state == LB_SERVER_EJECTED;
+}
+
+/* Has the server lost its role, so that both sides of its connections are reset? options: its pool's. */
+lb_inline bool lb_server_is_cut_off(uint32_t state, uint32_t options)
+{
+	if (!(options & LB_POOL_RESETS))
+		return false;
+	return state == LB_SERVER_DOWN || state == LB_SERVER_STANDBY || state == LB_SERVER_DISMISSED;
+}
 
 /* In lb_server.hop, above the MAC: the next hop is resolved and lies behind the uplink. */
 #define LB_HOP_UPLINK (1ULL << 48)
@@ -333,7 +365,7 @@ enum {
 	LB_CONN_ROUTED = 1 << 30, /* the node's conntrack has seen its first packet, and so must see the others (lb_defer.h) */
 
 	LB_CONN_RECORD = LB_CONN_BINDING | LB_CONN_REPLY, /* a kind */
-	/* A kind without LB_CONN_LIVE: when an unknown connection's first packet came. Also lb_conn_key_returned. */
+	/* A kind without LB_CONN_LIVE: when an unknown connection's first packet came. Also lb_conn_key_returned, and lb_retry.h. */
 	LB_CONN_MISSED = LB_CONN_REPLY,
 	/* A one-way connection that its server may have reset unseen. It is not active until its client's next packet. */
 	LB_CONN_DORMANT = LB_CONN_FIN_SERVER,
@@ -415,6 +447,14 @@ struct lb_lookup {
 	uint32_t index;
 };
 
+/* The servers that a retry may get. Each includes those before it. */
+enum lb_resort {
+	LB_RESORT_WELL, /* active ones that have not just failed */
+	LB_RESORT_ACTIVE,
+	LB_RESORT_EJECTED,
+	LB_RESORT_STANDBY, /* only to learn that there is one */
+};
+
 /* The state of a scheduler's scan (lb_pool.h). */
 struct lb_pick {
 	uint64_t load; /* of the best server so far */
@@ -423,8 +463,14 @@ struct lb_pick {
 	uint32_t level;    /* LB_POOL_TURN: the least weight that may be picked */
 	uint32_t heaviest; /* of the servers with room */
 	uint16_t pool;
-	uint16_t first; /* the scheduler's server, if that has no source port */
-	uint16_t after; /* the scan skips all members up to this one */
+	uint16_t first;   /* the scheduler's server, if that has no source port */
+	uint16_t after;   /* the scan skips all members up to this one */
+	uint16_t avoided; /* a retry's last server, or 0. The next three count only with one */
+	uint16_t port_be; /* the published one */
+	uint32_t now;
+	uint8_t resort; /* enum lb_resort */
+	bool is_retry;
+	bool passed; /* a server was ejected or avoided */
 	uint8_t scheduler;
 	bool full;      /* a server was at its limit */
 	bool unlimited; /* limits do not apply */
@@ -449,6 +495,7 @@ enum lb_direct_action {
 };
 
 enum { LB_TCP_MAX = 60, LB_PROXY_LEN = 16 + 12, LB_PROXY6_LEN = 16 + 36 };
+enum { LB_SEGMENT_KEPT_MAX = 1400 }; /* of a payload that an edit keeps */
 
 /* What a lease needs of a TCP header, in host order. */
 struct lb_numbers {
@@ -469,10 +516,13 @@ struct lb_segment {
 	uint8_t tcp[LB_TCP_MAX + LB_PROXY6_LEN];
 	struct lb_numbers numbers;    /* before any edit. The fast paths read only these */
 	uint16_t at, total;           /* the IP headers' length, and the packet's */
-	uint16_t pseudo_sum, tcp_sum; /* of an edited one */
+	uint16_t pseudo_sum, tcp_sum; /* of an edited one; with a kept payload, their changes */
+	uint16_t kept;                /* the payload's length, if the edit keeps it */
+	uint8_t link;                 /* the length of what precedes the IP header */
 	uint8_t length;               /* of tcp; 0: not read */
 	uint8_t stamp_at;             /* in tcp, of the timestamp option; 0: none */
 	bool ipv6, fragment;
+	bool has_payload;
 	bool unstamps; /* the SYN's source port is usable only without that option */
 };
 
@@ -492,6 +542,7 @@ struct lb_directed {
 	uint32_t state;   /* what the packet shows, for lb_conn_with_state */
 	uint32_t window;  /* of a new flow: for lb_probe_draw */
 	uint32_t last;    /* lb_probe_last_of its client's last connection, or 0 */
+	uint32_t history; /* lb_retry.h */
 	uint16_t options; /* those of its pool */
 	bool masquerades; /* it gets a source of the node */
 	bool is_short;    /* it has found no free port */

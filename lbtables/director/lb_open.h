@@ -3,7 +3,7 @@
 #define FL_LBTABLES_DIRECTOR_LB_OPEN_H
 /* Makes a flow: picks its server, takes a source port, and adds an entry for each direction. */
 #include "lbtables/director/lb_listener.h"
-#include "lbtables/director/lb_pool.h"
+#include "lbtables/director/lb_retry.h"
 #include "lbtables/director/lb_source_port.h"
 #include "lbtables/frontend/lb_rate.h"
 #include "lbtables/packet/lb_packet.h"
@@ -34,23 +34,34 @@ lb_inline int lb_direct_reset(struct lb_directed *d)
 	return d->state & LB_CONN_RESET ? LB_DIRECT_DROP : LB_DIRECT_RESET;
 }
 
-/* The client's bound server, or 0. It leaves the lookup in *binding, and removes a binding that no longer holds. */
-lb_cold uint32_t lb_open_bound(struct lb_env *env, struct lb_lookup *binding, uint32_t pool_id, uint32_t client_be, uint32_t now)
+/* For a client's packet, before anything can make it a retry. */
+lb_inline void lb_open_reset(struct lb_directed *d)
 {
-	const struct lb_pool *pool = env && binding ? lb_env_pool(env, pool_id) : (const struct lb_pool *)0;
+	d->last = 0;
+	d->pick.avoided = 0;
+	d->pick.is_retry = false;
+}
+
+/* The client's bound server, or 0. It leaves the lookup in *binding, and removes a binding that no longer holds. */
+lb_cold uint32_t lb_open_bound(struct lb_env *env, struct lb_lookup *binding, const struct lb_pick *pick, uint32_t client_be,
+			       uint32_t now)
+{
+	const struct lb_pool *pool = env && binding && pick ? lb_env_pool(env, pick->pool) : (const struct lb_pool *)0;
 	const struct lb_server *server;
 	uint32_t state;
 	uint64_t word;
 
 	if (!pool)
 		return 0;
-	lb_conn_key_bound(env, client_be, pool_id, pool, &binding->conn);
+	lb_conn_key_bound(env, client_be, pick->pool, pool, &binding->conn);
 	if (!lb_conn_find(env, binding))
 		return 0;
 	word = binding->conn.word;
 	server = lb_env_server(env, lb_conn_server(word));
 	state = server ? lb_acquire(server, state) : (uint32_t)LB_SERVER_FREE;
-	if (server && (state == LB_SERVER_ACTIVE || state == LB_SERVER_DRAIN) && server->pool == pool_id &&
+	if (state == LB_SERVER_EJECTED && !pick->unlimited)
+		state = LB_SERVER_FAILED;
+	if (server && lb_server_keeps_udp(state) && server->pool == pick->pool &&
 	    server->addr_be == (uint32_t)binding->conn.to_addrs && LB_ONCE(server->ifindex) &&
 	    lb_conn_idle(word, now) < (int32_t)LB_ONCE(pool->affinity_ticks)) {
 		lb_conn_touch(env, binding, now, 0);
@@ -109,7 +120,7 @@ lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_conn *flow, struct
 	pick->server = 0;
 	if (LB_ONCE(pool->affinity_ticks)) {
 		flow->word |= LB_CONN_BOUND;
-		pick->server = lb_open_bound(env, binding, pick->pool, (uint32_t)flow->addrs, now);
+		pick->server = lb_open_bound(env, binding, pick, (uint32_t)flow->addrs, now);
 	}
 	if (pick->server || (adopts && scheduler != LB_POOL_HASH && scheduler != LB_POOL_FO))
 		return pick->server;
@@ -200,9 +211,9 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 		d->flow.conn.word |= LB_CONN_ROUTED;
 	if ((d->flow.conn.word & LB_CONN_UDP) && (options & LB_POOL_PER_DATAGRAM))
 		d->flow.conn.word |= LB_CONN_COUNTED;
+	d->options = (uint16_t)options;
 	if (d->flow.conn.word & LB_CONN_ONE_WAY)
 		return LB_DIRECT_OPEN;
-	d->options = (uint16_t)options;
 	d->masquerades = lb_port_masquerades(env, d, forward) || (d6 && lb_open_crosses(d->flow.conn.word));
 	if (d->masquerades)
 		forward = LB_FORWARD_FULLNAT;
@@ -210,9 +221,6 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 		d->flow.conn.word |= LB_CONN_NO_REPLY | LB_CONN_COUNTED;
 	if (lb_open_adopts(d))
 		return forward == LB_FORWARD_NAT && !(options & LB_POOL_PROXY) ? LB_DIRECT_OPEN : lb_direct_reset(d);
-	if (d->opening && forward == LB_FORWARD_LOCAL &&
-	    (options & LB_POOL_PROXY)) /* it would take the client's bytes for a header */
-		return lb_direct_drop(d, LB_REASON_DROP_SERVER_ROUTE);
 	if (!d->opening && forward == LB_FORWARD_FULLNAT &&
 	    lb_expects_one_reply(options, d->flow.conn.ports >> 16, d->flow.conn.to_ports >> 16))
 		d->flow.conn.word |= LB_CONN_COUNTED;
@@ -225,7 +233,7 @@ lb_cold int lb_open_prepare(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dir
 /* For a SYN that has its flow. */
 lb_cold int lb_open_edit(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
-	const bool proxies = d && (d->options & LB_POOL_PROXY);
+	const bool proxies = d && (d->options & LB_POOL_PROXY) && !(d->flow.conn.word & LB_CONN_ONE_WAY);
 
 	if (!env || !d || (!proxies && !d->segment.unstamps))
 		return LB_DIRECT_TO_SERVER;
@@ -291,6 +299,8 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 	if (lb_open_adopts(d))
 		lb_env_count(env, LB_REASON_SERVER_ADOPTED);
 	lb_open_count(env, d);
+	if (d->segment.has_payload && d->opening)
+		lb_history_note_data(env, hook, d);
 	return d->segment.length || d->segment.unstamps ? lb_open_edit(env, hook, d) : LB_DIRECT_TO_SERVER;
 }
 
@@ -323,7 +333,8 @@ lb_inline int lb_open_choose(struct lb_env *env, struct lb_directed *d)
 	if (lb_open_is_left_to_tc(env, d->pick.pool))
 		return LB_DIRECT_IPV6;
 	adopts = lb_open_adopts(d);
-	if (d->opening && LB_PEEK(settings->rate) && !lb_rate_charge(env, d->ring, (uint32_t)d->flow.conn.addrs, 1))
+	if (d->opening && LB_PEEK(settings->rate) && !d->pick.is_retry &&
+	    !lb_rate_charge(env, d->ring, (uint32_t)d->flow.conn.addrs, 1))
 		return lb_direct_drop(d, LB_REASON_DROP_RATE);
 	if (d->placed && lb_pool_own(env, &d->pick))
 		return LB_DIRECT_OPEN;

@@ -58,6 +58,15 @@ lb_inline void lb_outcome_server_syn(struct lb_env *env, const struct lb_conn *f
 		lb_outcome_server_step(env, lb_conn_outcome_name(flow), 0, flow->word);
 }
 
+/* This CPU has ended the flow with this word for a retry. */
+lb_inline void lb_outcome_server_retry(struct lb_env *env, uint64_t word)
+{
+	struct lb_outcome_counters *c = lb_env_server_outcomes(env, lb_conn_server(word));
+
+	if (c)
+		c->retries++;
+}
+
 /* This CPU has replaced the word of any entry. */
 lb_inline void lb_outcome_touched(struct lb_env *env, const struct lb_conn *entry, uint64_t old, uint64_t next)
 {

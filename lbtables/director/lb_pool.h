@@ -3,9 +3,10 @@
 #define FL_LBTABLES_DIRECTOR_LB_POOL_H
 /* The schedulers. They pick as IPVS does: members are scanned in its order, and the first of equals wins. */
 #include "lbtables/director/lb_director_env.h"
+#include "lbtables/director/lb_failure.h"
 #include "lbtables/packet/lb_hash.h"
 
-enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4, LB_POOL_STEP = 8 };
+enum { LB_POOL_ACTIVE_SHIFT = 8, LB_POOL_TURN_TRIES = 4, LB_POOL_STEP = 8, LB_POOL_REDRAWS = 8 };
 
 /*
  * Closed one-way flows linger 13 times as long as others. At full weight they would send all clients to a new server for minutes.
@@ -17,15 +18,35 @@ lb_inline uint64_t lb_pool_inactive(const struct lb_server *server, uint64_t flo
 	return inactive > 256 && server->forward >= LB_FORWARD_DR ? 240 + inactive / 16 : inactive;
 }
 
+/* May a server that is not active be picked, or any server for a retry? Only a SYN avoids an ejected one. */
+lb_inline bool lb_pool_admits(struct lb_env *env, struct lb_pick *pick, uint32_t id, uint32_t state)
+{
+	pick->passed |= state == LB_SERVER_ACTIVE || state == LB_SERVER_EJECTED;
+	if (!pick->avoided)
+		return state == LB_SERVER_EJECTED && pick->unlimited;
+	if (id == pick->avoided)
+		return false;
+	if (state == LB_SERVER_ACTIVE)
+		return pick->resort > LB_RESORT_WELL || !lb_has_just_failed(lb_env_state(env), id, pick->port_be, pick->now);
+	if (state == LB_SERVER_EJECTED)
+		return pick->resort >= LB_RESORT_EJECTED;
+	return state == LB_SERVER_STANDBY && pick->resort == LB_RESORT_STANDBY;
+}
+
 /* Considers one server for *pick. 1: the scan is over. */
 lb_inline int lb_pool_visit(struct lb_env *env, struct lb_pick *pick, uint32_t id)
 {
 	const struct lb_server *server = lb_env_server(env, id);
-	uint32_t weight, limit, active = 0;
+	uint32_t state, weight, limit, active = 0;
 	uint64_t flows = 0, load;
 
+	if (!server)
+		return 0;
 	/* A stale cell may name an id that is just being reused. The writer stores the state last. */
-	if (!server || lb_acquire(server, state) != LB_SERVER_ACTIVE || server->pool != pick->pool || !LB_ONCE(server->ifindex))
+	state = lb_acquire(server, state);
+	if (__builtin_expect(state != LB_SERVER_ACTIVE || pick->avoided, 0) && !lb_pool_admits(env, pick, id, state))
+		return 0;
+	if (server->pool != pick->pool || !LB_ONCE(server->ifindex))
 		return 0;
 	if (pick->ipv4_only && lb_server_is_ipv6(server))
 		return 0;
@@ -142,7 +163,18 @@ lb_cold int lb_pool_draw(struct lb_env *env, struct lb_pick *pick, uint64_t ring
 	       lb_pool_visit(env, pick, lb_env_cell(env, lb_run_first(ring) + lb_ring_slot(hash, lb_run_count(ring))));
 }
 
-/* A server for a new flow; 0: none takes it. In: pick->pool and unlimited. hash: for the ring. */
+/* For a draw that has met an ejected or avoided server. A scan would ignore the weights. */
+lb_cold uint32_t lb_pool_redraw(struct lb_env *env, struct lb_pick *pick, uint64_t ring, uint64_t hash)
+{
+	LB_NO_UNROLL
+	for (uint64_t i = 0; env && pick && i < LB_POOL_REDRAWS && !pick->server; i++) {
+		hash = (hash ^ hash >> 32) * 0x9e3779b97f4a7c15ULL + 1;
+		lb_pool_draw(env, pick, ring, hash);
+	}
+	return 0;
+}
+
+/* A server for a new flow; 0: none takes it. In: pick->pool, unlimited and avoided. hash: for the ring. */
 lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, uint64_t hash)
 {
 	const struct lb_pool *pool = lb_env_pool(env, pick->pool);
@@ -152,7 +184,7 @@ lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, ui
 		return 0;
 	pick->scheduler = LB_ONCE(pool->scheduler);
 	pick->server = pick->level = pick->heaviest = pick->after = 0;
-	pick->full = false;
+	pick->full = pick->passed = false;
 	members = lb_read_once(&pool->members);
 	if (pick->scheduler == LB_POOL_TURN) {
 		LB_NO_UNROLL
@@ -165,6 +197,8 @@ lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, ui
 		return lb_pool_scan(env, pick, members, 0);
 	if (!lb_pool_draw(env, pick, lb_read_once(&pool->ring), hash) && pick->scheduler == LB_POOL_TWOS)
 		lb_pool_draw(env, pick, lb_read_once(&pool->ring), hash << 32);
+	if (!pick->server && pick->passed)
+		lb_pool_redraw(env, pick, lb_read_once(&pool->ring), hash);
 	if (pick->server || lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
 		return pick->server;
 	return lb_pool_scan(env, pick, members, 0);

@@ -9,8 +9,13 @@
  *   SYN n        -->  SYN n - L
  *                <--  SYN-ACK, acknowledges n + 1        <--  acknowledges n - L + 1
  *   ACK          -->  the header, at n - L + 1
+ *   data at n + 1 -->  the header again, and the data
  *                     the header again: a *turn*         <--  any segment that still points at the gap
  *                <--  LB_CONN_ESTABLISHED                <--  acknowledges n + 1 or more
+ *
+ * A server that sends SYN cookies resets any first segment but one that begins at the gap. So the header goes with each segment that
+ * could be the first, as far as it fits. Other segments pass as they are. If the server resets one, the node drops that reset, and
+ * sends the header in place of the client's segments until the server has acknowledged it.
  *
  * A client must never write into the gap, because it could then name any address.
  */
@@ -97,84 +102,152 @@ lb_inline void lb_proxy_turn(struct lb_env *env, struct lb_directed *d)
 	lb_segment_turn(s, &d->flow.conn);
 }
 
-/* These return enum lb_direct_action, and adjust d->state. LB_DIRECT_OPEN: the SYN needs a new flow. */
-lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
+/* Has the client of d->flow completed its handshake, though the server has not acknowledged the header? */
+lb_inline bool lb_proxy_is_acked(struct lb_env *env, struct lb_directed *d)
 {
+	return lb_record_find(env, d) && (d->record.conn.word & LB_RECORD_ACKED);
+}
+
+/* May the header be put before the payload of d->segment? It allows for a change of the family. */
+lb_inline bool lb_proxy_fits(struct lb_env *env, const struct lb_directed *d)
+{
+	const struct lb_server *server = lb_env_server(env, lb_conn_server(d->flow.conn.word));
+	const uint32_t total = d->segment.total + lb_proxy_length(d->flow.conn.word);
+
+	if (!server || d->segment.numbers.payload > LB_SEGMENT_KEPT_MAX || d->segment.fragment)
+		return false;
+	if (d->segment.numbers.flags & LB_TCP_URG) /* its pointer counts from the first byte */
+		return false;
+	return server->forward == LB_FORWARD_LOCAL || total + LB_IP6_GROWTH <= LB_PEEK(server->mtu);
+}
+
+/* For a valid segment of a client whose server has not acknowledged the header. */
+lb_cold int lb_proxy_supply(struct lb_env *env, struct lb_directed *d)
+{
+	uint32_t clear = LB_RECORD_TURNS, set = LB_RECORD_ACKED;
+	bool is_first, is_whole, passes;
 	struct lb_segment *s;
-	uint32_t flags, seq, first;
-	bool known;
 
 	if (!env || !d)
 		return LB_DIRECT_DROP;
 	s = &d->segment;
-	flags = s->tcp[LB_TCP_FLAGS];
-	d->state &= ~(uint32_t)LB_CONN_ESTABLISHED;
-	if (flags & LB_TCP_RST)
+	is_first = s->numbers.seq == d->record.conn.numbers[0];
+	is_whole = is_first && (!s->numbers.payload || lb_proxy_fits(env, d));
+	passes = !is_whole && (s->numbers.payload || (s->numbers.flags & LB_TCP_FIN)) && !(d->record.conn.word & LB_RECORD_LACKING);
+	if (passes && LB_ENV_LEAVES_EDITS(env))
+		return LB_DIRECT_LEAVE;
+	if (passes)
+		set |= LB_RECORD_EXPOSED;
+	else if (is_first && (d->record.conn.word & LB_RECORD_LACKING)) /* a retransmission: any later reset is the header's */
+		clear |= LB_RECORD_EXPOSED;
+	if (!lb_record_mark(env, d, clear, set))
+		return LB_DIRECT_DROP;
+	lb_record_put(env, d, LB_RECORD_DETAIL, lb_load16(s->tcp + LB_TCP_WINDOW));
+	if (passes)
+		return LB_DIRECT_TO_SERVER;
+	if (is_whole)
+		lb_segment_keep(s);
+	else
+		s->tcp[LB_TCP_FLAGS] &= (uint8_t)~(LB_TCP_FIN | LB_TCP_URG);
+	return lb_proxy_write(env, d) ? LB_DIRECT_EDIT : LB_DIRECT_DROP;
+}
+
+/* These return enum lb_direct_action, and adjust d->state. LB_DIRECT_OPEN: the SYN needs a new flow. */
+lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_numbers *n;
+	uint32_t first;
+	bool known;
+
+	if (!env || !d)
+		return LB_DIRECT_DROP;
+	n = &d->segment.numbers;
+	if (n->flags & LB_TCP_RST)
 		return LB_DIRECT_TO_SERVER;
 	known = lb_record_find(env, d);
-	seq = lb_segment_get(s, LB_TCP_SEQ);
 	first = d->record.conn.numbers[0];
-	if (d->flow.conn.word & LB_CONN_ESTABLISHED) {
-		/* The server answers as it would to the SYN, but opens no connection if it has lost this one. */
-		if (d->opening) {
-			s->tcp[LB_TCP_FLAGS] = LB_TCP_ACK;
-			return LB_DIRECT_EDIT;
-		}
-		/* A SYN cookie could open the closed connection again. It tolerates a number that is off by 3. */
-		return known && lb_segment_payload(s) && first - 1 - seq < LB_PROXY6_LEN + 4 ? LB_DIRECT_DROP : LB_DIRECT_TO_SERVER;
-	}
-	if (d->opening && (!known || seq + 1 != first))
-		return LB_DIRECT_OPEN;
 	if (d->opening) {
+		if (!(d->flow.conn.word & LB_CONN_ESTABLISHED) && (!known || n->seq + 1 != first))
+			return LB_DIRECT_OPEN;
 		lb_proxy_lower(d);
 		return LB_DIRECT_EDIT;
 	}
+	/* A SYN cookie could open the closed connection again. It tolerates a number that is off by 3. */
+	if (d->flow.conn.word & LB_CONN_ESTABLISHED)
+		return known && n->payload && first - 1 - n->seq < LB_PROXY6_LEN + 4 ? LB_DIRECT_DROP : LB_DIRECT_TO_SERVER;
 	if (!known)
 		return LB_DIRECT_RESET;
-	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (flags & LB_TCP_SYN))
+	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (n->flags & LB_TCP_SYN))
 		return LB_DIRECT_DROP;
-	if (lb_number_before(seq, first) || lb_segment_get(s, LB_TCP_ACK_SEQ) != d->record.conn.numbers[1])
+	if (lb_number_before(n->seq, first))
 		return LB_DIRECT_DROP;
-	if (!lb_record_mark(env, d, LB_RECORD_TURNS, 0))
+	if (n->ack != d->record.conn.numbers[1])
 		return LB_DIRECT_DROP;
-	lb_record_put(env, d, LB_RECORD_DETAIL, lb_load16(s->tcp + LB_TCP_WINDOW));
-	if (lb_segment_payload(s) || (flags & LB_TCP_FIN))
-		return LB_DIRECT_TO_SERVER;
-	return lb_proxy_write(env, d) ? LB_DIRECT_EDIT : LB_DIRECT_TO_SERVER;
+	/* Only the server establishes the flow, but this client has sent no reset. */
+	d->state = (d->state & ~(uint32_t)LB_CONN_ESTABLISHED) | (d->flow.conn.word & LB_CONN_RESET ? LB_CONN_AWAITED : 0);
+	return lb_proxy_supply(env, d);
+}
+
+/*
+ * For a SYN-ACK on an established flow. Unless it is a late one, the server has lost the connection, and the client has sent another
+ * SYN. That one has no record, so it must come again for a new flow.
+ */
+lb_inline int lb_proxy_reopened(struct lb_env *env, struct lb_directed *d)
+{
+	if (lb_record_find(env, d) && d->segment.numbers.seq + 1 == d->record.conn.numbers[1])
+		return LB_DIRECT_DROP;
+	d->state |= LB_CONN_RESET | LB_CONN_ABORTED;
+	lb_segment_make_stray(&d->segment);
+	return LB_DIRECT_EDIT;
+}
+
+/* The node drops the server's segment, and the client's next one brings the header. */
+lb_inline int lb_proxy_await_client(struct lb_env *env, struct lb_directed *d)
+{
+	lb_record_mark(env, d, 0, LB_RECORD_LACKING);
+	return LB_DIRECT_DROP;
 }
 
 lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 {
 	struct lb_segment *s;
-	uint32_t flags, ack, first, turns;
+	uint32_t flags, first, turns;
 	bool at_gap;
 
-	if (!env || !d || (d->flow.conn.word & LB_CONN_ESTABLISHED))
+	if (!env || !d)
 		return LB_DIRECT_TO_CLIENT;
 	s = &d->segment;
-	flags = s->tcp[LB_TCP_FLAGS];
-	if (!(flags & LB_TCP_ACK) || !lb_record_find(env, d))
+	flags = s->numbers.flags;
+	if (d->flow.conn.word & LB_CONN_ESTABLISHED)
+		return flags & LB_TCP_SYN ? lb_proxy_reopened(env, d) : LB_DIRECT_TO_CLIENT;
+	if (!lb_record_find(env, d))
 		return flags & LB_TCP_RST ? LB_DIRECT_TO_CLIENT : LB_DIRECT_DROP;
-	ack = lb_segment_get(s, LB_TCP_ACK_SEQ);
+	if (!(flags & LB_TCP_ACK)) {
+		if (!(flags & LB_TCP_RST))
+			return LB_DIRECT_DROP;
+		return d->record.conn.word & LB_RECORD_EXPOSED ? lb_proxy_await_client(env, d) : LB_DIRECT_TO_CLIENT;
+	}
 	first = d->record.conn.numbers[0];
-	at_gap = ack == first - lb_proxy_length(d->flow.conn.word);
+	at_gap = s->numbers.ack == first - lb_proxy_length(d->flow.conn.word);
 	if (at_gap && (flags & (LB_TCP_SYN | LB_TCP_RST))) {
 		if ((flags & LB_TCP_SYN) && lb_record_mark(env, d, 0, LB_CONN_ANSWERED))
-			lb_record_put(env, d, LB_RECORD_SERVER, lb_segment_get(s, LB_TCP_SEQ) + 1);
+			lb_record_put(env, d, LB_RECORD_SERVER, s->numbers.seq + 1);
 		lb_segment_put(s, LB_TCP_ACK_SEQ, first);
 		return LB_DIRECT_EDIT;
 	}
 	if (flags & LB_TCP_RST)
 		return LB_DIRECT_TO_CLIENT;
+	if (at_gap && (d->flow.conn.word & LB_CONN_LOCAL)) /* its segment is on the way out */
+		return lb_proxy_await_client(env, d);
 	/* Each client's packet allows so many turns. A server that keeps refusing the header would loop otherwise. */
 	turns = (uint32_t)d->record.conn.word & LB_RECORD_TURNS;
 	if (at_gap && turns != LB_RECORD_TURNS && lb_record_mark(env, d, LB_RECORD_TURNS, turns + LB_RECORD_TURN)) {
 		lb_proxy_turn(env, d);
 		return LB_DIRECT_EDIT;
 	}
-	if ((flags & LB_TCP_SYN) || lb_number_before(ack, first))
+	if ((flags & LB_TCP_SYN) || lb_number_before(s->numbers.ack, first))
 		return LB_DIRECT_DROP;
-	d->state |= d->flow.conn.word & LB_CONN_RESET ? 0 : LB_CONN_ESTABLISHED;
+	d->state |= LB_CONN_ESTABLISHED | (d->flow.conn.word & LB_CONN_RESET); /* only the client undoes its reset */
 	return LB_DIRECT_TO_CLIENT;
 }
 #endif

@@ -6,7 +6,7 @@
  *
  *   numbers[]   the client's and the server's first numbers after the SYN
  *   to_ports    the client's window
- *   word        whether the server has answered, and the turns
+ *   word        how far the handshake is, and the turns
  *
  * A record stays when the next flow takes the port, and that flow writes into it again. Each direction writes only its own
  * fields, after it has set the record's time: a record is never removed within LB_TICKS_SETTLED of that.
@@ -18,7 +18,10 @@ enum {
 	LB_RECORD_HANDSHAKE = LB_CONN_LIVE | LB_CONN_RECORD | LB_CONN_UDP,
 	LB_RECORD_TURN = 1 << 16,
 	LB_RECORD_TURNS = 7 << 16,
-	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS,
+	LB_RECORD_ACKED = 1 << 19,   /* the client has completed its handshake */
+	LB_RECORD_EXPOSED = 1 << 20, /* a segment has passed without the header */
+	LB_RECORD_LACKING = 1 << 21, /* the server has shown that it lacks the header, and could not be sent it at once */
+	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ACKED | LB_RECORD_EXPOSED | LB_RECORD_LACKING,
 };
 
 /* Looks up the record for d->flow's source port. True: it is in d->record, and has not expired. */

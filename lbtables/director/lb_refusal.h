@@ -2,7 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_REFUSAL_H
 #define FL_LBTABLES_DIRECTOR_LB_REFUSAL_H
 /*
- * Tells a closed port's reset from that of a collision.
+ * Tells a closed port's reset from that of a collision, where no retry hides it anyway (lb_retry.h).
  *
  * After a SYN flood a server may keep a forged handshake on a source port that the node has given to a real client. The server
  * answers that client's SYN with a bare ACK. The client resets the forged handshake, and repeats its SYN. But one SYN in 67,000
@@ -23,7 +23,6 @@
 
 enum {
 	LB_COLLISIONS_A_RESET = 256, /* about the root of 67,000, so that both kinds of error are as rare */
-	LB_REFUSAL_SHIFT = 1 << 30,  /* of the acknowledged number, which no client accepts then */
 	LB_COLLISION_WAYS = 4,
 };
 
@@ -116,8 +115,7 @@ lb_cold int lb_refusal_hide(struct lb_env *env, struct lb_directed *d)
 		return 0;
 	lb_write_once32(&c->owed, LB_COLLISIONS_A_RESET);
 	lb_write_once32(&c->hidden, lb_refusal_name(d));
-	d->segment.tcp[LB_TCP_FLAGS] = LB_TCP_ACK;
-	lb_segment_put(&d->segment, LB_TCP_ACK_SEQ, d->segment.numbers.ack + LB_REFUSAL_SHIFT);
+	lb_segment_make_stray(&d->segment);
 	return 1;
 }
 #endif

@@ -3,12 +3,12 @@
 #define FL_LBTABLES_DIRECTOR_LB_SEGMENT_H
 /*
  * Reads a TCP header into struct lb_segment, and makes a whole segment of that copy: LB_DIRECT_EDIT. The edited segment has no
- * payload of the original. A target applies it before the translation, so it has the family and ports that it arrived with.
+ * payload of the original, unless lb_segment_keep has asked for it. A target applies it before the translation, so it has the family and ports that it arrived with.
  */
 #include "lbtables/director/lb_conn.h"
 #include "lbtables/packet/lb_syn.h"
 
-enum { LB_TCP_PSH = 0x08, LB_TCP_STAMP_LEN = 10 };
+enum { LB_TCP_PSH = 0x08, LB_TCP_STAMP_LEN = 10, LB_STRAY_SHIFT = 1 << 30 };
 
 lb_inline void lb_segment_locate(struct lb_segment *s, const struct lb_ip *p)
 {
@@ -16,6 +16,8 @@ lb_inline void lb_segment_locate(struct lb_segment *s, const struct lb_ip *p)
 	s->total = p->total;
 	s->ipv6 = p->ipv6;
 	s->fragment = p->fragment_first;
+	s->has_payload = p->has_payload;
+	s->link = LB_ETH_LEN;
 	s->numbers.flags = 0;
 }
 
@@ -126,7 +128,8 @@ lb_cold int lb_segment_read(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_seg
 	length = (uint64_t)s->total - s->at;
 	length = lb_syn_within(length < LB_TCP_MAX ? length : LB_TCP_MAX, LB_TCP_MIN, LB_TCP_MAX);
 	s->length = s->stamp_at = 0;
-	if (!length || lb_env_read(env, hook, LB_ETH_LEN + (uint32_t)s->at, s->tcp, (uint32_t)length))
+	s->kept = 0;
+	if (!length || lb_env_read(env, hook, s->link + (uint32_t)s->at, s->tcp, (uint32_t)length))
 		return 0;
 	if ((s->tcp[LB_TCP_OFFSET] >> 4) * 4U > length)
 		return 0;
@@ -146,15 +149,44 @@ lb_inline void lb_segment_turn(const struct lb_segment *s, struct lb_conn *flow)
 	flow->word = (flow->word & ~(uint64_t)(LB_CONN_REPLY | LB_CONN_IPV6)) | (s->ipv6 ? LB_CONN_IPV6 : 0);
 }
 
-/* Completes the IP header and the checksums of an edited segment. With LB_ENV_SKB the TCP checksum is left 0. */
+/*
+ * Turns a server's answer to a SYN into an ACK that its client cannot accept. The client resets it and stays in SYN-SENT
+ * (RFC 9293 section 3.10.7.3). Linux then repeats its first SYN at once, and other hosts after their timeout.
+ */
+lb_inline void lb_segment_make_stray(struct lb_segment *s)
+{
+	s->tcp[LB_TCP_FLAGS] = LB_TCP_ACK;
+	lb_segment_put(s, LB_TCP_SEQ, 0);
+	lb_segment_put(s, LB_TCP_ACK_SEQ, s->numbers.ack + LB_STRAY_SHIFT);
+}
+
+lb_cold uint32_t lb_segment_sum(const struct lb_segment *s)
+{
+	uint64_t sum = 0;
+
+	LB_NO_UNROLL
+	for (uint64_t i = 0; s && i < sizeof(s->tcp) && i < s->length; i += 4)
+		sum += lb_load32(s->tcp + i);
+	return lb_fold(sum);
+}
+
+/* Before any edit: the payload is to follow the edited bytes. Its checksum is only adjusted, so that damage still shows. */
+lb_inline void lb_segment_keep(struct lb_segment *s)
+{
+	s->kept = (uint16_t)lb_segment_payload(s);
+	s->tcp_sum = (uint16_t)lb_segment_sum(s);
+}
+
+/* Completes the IP header and the checksums of an edited segment. With LB_ENV_SKB the target applies the sums. */
 lb_cold int lb_segment_finish(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_segment *s)
 {
-	uint64_t pseudo, sum = 0;
-	uint16_t total_be;
+	uint16_t old_length_be, total_be;
+	uint64_t pseudo;
 
-	if (!env || !s || s->fragment || lb_env_read(env, hook, LB_ETH_LEN, s->ip, LB_IP6_LEN))
+	if (!env || !s || s->fragment || lb_env_read(env, hook, s->link, s->ip, LB_IP6_LEN))
 		return 0;
-	s->total = (uint16_t)(s->at + s->length);
+	old_length_be = lb_swap16((uint16_t)(s->total - s->at));
+	s->total = (uint16_t)(s->at + s->length + s->kept);
 	total_be = lb_swap16(s->total);
 	if (s->ipv6) {
 		lb_store16(s->ip + LB_IP6_PAYLOAD, lb_swap16((uint16_t)(s->total - LB_IP6_LEN)));
@@ -165,21 +197,32 @@ lb_cold int lb_segment_finish(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_s
 		lb_store16(s->ip + LB_IP_TOTAL, total_be);
 		pseudo = lb_syn_sum(s->ip + LB_IP_SADDR, 2);
 	}
-	lb_store16(s->tcp + LB_TCP_CHECK, 0);
-	LB_NO_UNROLL
-	for (uint64_t i = 0; i < sizeof(s->tcp) && i < s->length; i += 4)
-		sum += lb_load32(s->tcp + i);
-	s->pseudo_sum = lb_fold(pseudo + LB_BE32((uint32_t)LB_PROTO_TCP << 16 | s->length));
-	s->tcp_sum = lb_fold(sum);
+	if (s->kept) {
+		s->pseudo_sum = lb_fold(lb_diff16(old_length_be, lb_swap16((uint16_t)(s->total - s->at))));
+		s->tcp_sum = lb_fold(lb_diff16(s->tcp_sum, (uint16_t)lb_segment_sum(s)));
+	} else {
+		lb_store16(s->tcp + LB_TCP_CHECK, 0);
+		s->pseudo_sum = lb_fold(pseudo + LB_BE32((uint32_t)LB_PROTO_TCP << 16 | s->length));
+		s->tcp_sum = (uint16_t)lb_segment_sum(s);
+	}
 	if (!LB_ENV_SKB)
-		lb_store16(s->tcp + LB_TCP_CHECK, (uint16_t)~lb_fold32((uint32_t)s->pseudo_sum + s->tcp_sum));
+		lb_store16(s->tcp + LB_TCP_CHECK,
+			   lb_csum_apply(lb_load16(s->tcp + LB_TCP_CHECK), (uint64_t)s->pseudo_sum + s->tcp_sum));
 	return 1;
 }
 
+/* The length of the TCP header, without what an edit has put behind it. */
+lb_inline uint32_t lb_segment_header(const struct lb_segment *s)
+{
+	return (s->tcp[LB_TCP_OFFSET] >> 4) * 4U;
+}
+
 #ifndef __bpf__
-/* The bytes by which a frame of this length has to grow at its front for lb_segment_write. */
+/* The bytes by which a frame of this length has to grow at its front for lb_segment_write. A kept payload stays in its place. */
 lb_inline uint32_t lb_segment_growth(const struct lb_segment *s, uint32_t length)
 {
+	if (s->kept)
+		return s->length - lb_segment_header(s);
 	return LB_ETH_LEN + (uint32_t)s->total > length ? LB_ETH_LEN + s->total - length : 0;
 }
 

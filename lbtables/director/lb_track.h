@@ -6,6 +6,7 @@
 #include "lbtables/director/lb_note.h"
 #include "lbtables/director/lb_open.h"
 #include "lbtables/director/lb_refusal.h"
+#include "lbtables/director/lb_task_share.h"
 #include "lbtables/packet/lb_packet6.h"
 
 /* Is it a segment of a close that the port's lease follows? */
@@ -18,30 +19,21 @@ lb_inline bool lb_track_closes(const struct lb_conn *flow, uint32_t tcp_flags, u
 	return (flow->word & LB_CONN_ANSWERED) && lb_conn_is_masqueraded(flow);
 }
 
-/* Is it a server's reset of the SYN? A SYN-ACK before it may have been a forged handshake's. */
-lb_inline bool lb_track_is_refusal(uint64_t word, uint32_t tcp_flags)
-{
-	if ((word & (LB_CONN_REPLY | LB_CONN_ESTABLISHED | LB_CONN_ABORTED)) != LB_CONN_REPLY)
-		return false;
-	return (tcp_flags & (LB_TCP_RST | LB_TCP_ACK)) == (LB_TCP_RST | LB_TCP_ACK);
-}
-
 /* May lb_track drop or edit this segment of a translated connection? It is not lb_is_plainly_open. */
 lb_inline bool lb_track_judges(const struct lb_conn *flow, uint32_t tcp_flags, uint32_t options)
 {
 	const uint64_t word = flow->word;
 
-	if (lb_node_port_is_reopened(word, tcp_flags))
+	if (lb_is_refusal(word, tcp_flags) || lb_node_port_is_reopened(word, tcp_flags))
 		return true;
 	if (options & LB_POOL_PROXY) {
 		if ((word & (LB_CONN_ESTABLISHED | LB_CONN_RESET)) != LB_CONN_ESTABLISHED)
 			return true;
-		return !(word & LB_CONN_REPLY) &&
-		       ((tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)) || (word & LB_CONN_FINS) == LB_CONN_FINS);
+		if (word & LB_CONN_REPLY)
+			return tcp_flags & LB_TCP_SYN;
+		return (tcp_flags & (LB_TCP_SYN | LB_TCP_FIN)) || (word & LB_CONN_FINS) == LB_CONN_FINS;
 	}
-	if (word & LB_CONN_ANSWERED)
-		return lb_track_is_refusal(word, tcp_flags);
-	if (!lb_conn_is_masqueraded(flow))
+	if ((word & (LB_CONN_ANSWERED | LB_CONN_LOCAL)) || !lb_conn_is_masqueraded(flow))
 		return false;
 	if (word & LB_CONN_REPLY)
 		return !(tcp_flags & LB_TCP_SYN);
@@ -73,12 +65,17 @@ lb_inline bool lb_is_unreachable(const struct lb_ip *p)
 		       : p->icmp[0] == LB_ICMP_UNREACHABLE && p->icmp[LB_ICMP_CODE] != LB_ICMP_NEEDS_FRAGMENTING;
 }
 
-/* Is the flow's server down, in a service that then resets both sides? */
+/* Is an ICMP error for this flow one in place of the answer to its SYN? */
+lb_inline bool lb_track_awaits_answer(uint64_t word)
+{
+	return lb_conn_is_half_open(word) && (word & (LB_CONN_ANSWERED | LB_CONN_ABORTED)) != LB_CONN_ANSWERED;
+}
+
 lb_inline bool lb_direct_is_cut_off(struct lb_env *env, uint64_t word)
 {
 	const struct lb_server *server = lb_env_server(env, lb_conn_server(word));
 
-	return server && LB_PEEK(server->state) == LB_SERVER_DOWN && (lb_conn_options(env, word) & LB_POOL_RESETS);
+	return server && lb_server_is_cut_off(LB_PEEK(server->state), lb_conn_options(env, word));
 }
 
 /*
@@ -124,11 +121,13 @@ lb_cold int lb_track_need_of(struct lb_env *env, const struct lb_directed *d, ui
 		return LB_NEEDS_TRACK;
 	if (lb_conn_outlives_no_reply(env, word))
 		return LB_NEEDS_TRACK;
+	if (!(word & LB_CONN_REPLY) && d->opening && lb_conn_is_half_open(word))
+		return LB_NEEDS_TRACK;
 	if (!lb_is_plainly_open(word, tcp_flags) && !(word & (LB_CONN_UDP | LB_CONN_ONE_WAY))) {
 		const uint32_t options = lb_conn_options(env, word);
 
 		if (word & LB_CONN_LOCAL)
-			return LB_NEEDS_NOTE;
+			return lb_track_judges(&d->flow.conn, tcp_flags, options) ? LB_NEEDS_TRACK : LB_NEEDS_NOTE;
 		if (tcp_flags & LB_TCP_SYN ? lb_may_be_superseded(env, word) : lb_awaits_later_connection(env, word, tcp_flags))
 			return LB_NEEDS_TRACK;
 		if (lb_track_closes(&d->flow.conn, tcp_flags, options) || lb_track_judges(&d->flow.conn, tcp_flags, options))
@@ -150,8 +149,13 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 	const uint64_t word = d->flow.conn.word;
 	int need;
 
-	if (p->icmp && onward == LB_DIRECT_TO_CLIENT && (word & LB_CONN_UDP) && lb_is_unreachable(p))
-		lb_direct_note_refusal(env, d);
+	if (p->icmp && onward == LB_DIRECT_TO_CLIENT && lb_is_unreachable(p)) {
+		d->state = 0;
+		if (lb_track_awaits_answer(word))
+			return LB_DIRECT_TRACK;
+		if (word & LB_CONN_UDP)
+			lb_direct_note_refusal(env, d);
+	}
 	if (onward == LB_DIRECT_TO_CLIENT && lb_conn_passes_no_reply(word))
 		return lb_direct_drop(d, LB_REASON_DROP_NO_REPLY);
 	if (LB_SEES_SOCKETS && onward == LB_DIRECT_TO_CLIENT && (word & LB_CONN_UDP) && lb_track_needs_socket(env, d, !p->icmp))
@@ -193,21 +197,21 @@ lb_inline int lb_track_collision(struct lb_env *env, struct lb_directed *d)
 }
 
 /* Judges d->segment. Returns as lb_track, but LB_DIRECT_SKIP for a reply that changes no state. */
-lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d)
+lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d, bool reply)
 {
 	const uint32_t options =
 	    lb_conn_options(env, d->flow.conn.word) | (lb_conn_is_masqueraded(&d->flow.conn) ? 0 : LB_POOL_RESTS_PORTS);
-	int action = lb_direct_onward(d);
+	int action = reply ? LB_DIRECT_TO_CLIENT : LB_DIRECT_TO_SERVER;
 
 	d->reason = LB_REASON_DROP_SERVER_STALE;
 	if (!(d->flow.conn.word & LB_CONN_ANSWERED)) {
-		if (action == LB_DIRECT_TO_CLIENT && !(d->segment.numbers.flags & (LB_TCP_SYN | LB_TCP_RST)))
+		if (reply && !(d->segment.numbers.flags & (LB_TCP_SYN | LB_TCP_RST)))
 			return lb_track_collision(env, d);
-		if (action == LB_DIRECT_TO_SERVER && d->opening && !(options & LB_POOL_RESTS_PORTS))
+		if (!reply && d->opening && !(options & LB_POOL_RESTS_PORTS))
 			action = lb_track_syn(env, d);
 	}
 	if ((options & LB_POOL_PROXY) && action != LB_DIRECT_OPEN) {
-		const int proxied = d->flow.conn.word & LB_CONN_REPLY ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);
+		const int proxied = reply ? lb_proxy_reply(env, d) : lb_proxy_request(env, d);
 
 		if (proxied != LB_DIRECT_TO_SERVER && proxied != LB_DIRECT_TO_CLIENT)
 			return proxied;
@@ -236,55 +240,151 @@ lb_inline int lb_track_datagram(struct lb_env *env, LB_ENV_HOOK *hook, struct lb
 	return lb_direct_note(env, d, 0) ? LB_DIRECT_TO_CLIENT : lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE);
 }
 
-/* After LB_DIRECT_TRACK. Returns enum lb_direct_action; LB_DIRECT_OPEN: the client's packet needs a new flow. */
-lb_cold int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+/* For a SYN that has found a half-open flow. LB_DIRECT_TRACK: it stays with that flow. */
+lb_cold int lb_track_retry(struct lb_env *env, struct lb_directed *d)
 {
-	bool reply;
+	const struct lb_server *server =
+	    env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server *)0;
+	int retry;
+
+	if (!env || !d || !server)
+		return LB_DIRECT_DROP;
+	retry = lb_retry_judge(env, d);
+	if (retry == LB_RETRY_STAYS)
+		return LB_DIRECT_TRACK;
+	if (lb_open_is_left_to_tc(env, server->pool)) /* which would not know the server to avoid */
+		return LB_DIRECT_LEAVE;
+	if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))
+		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
+	if (retry == LB_RETRY_MOVES)
+		lb_retry_count(env, d);
+	if (lb_is_for_tasks(env, d, 0)) /* they get the client's next SYN */
+		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
+	d->state = lb_direct_state(LB_TCP_SYN, 0);
+	return LB_DIRECT_OPEN;
+}
+
+/* For a server's reset of a SYN. LB_DIRECT_TRACK: the client gets it. */
+lb_cold int lb_track_refusal(struct lb_env *env, struct lb_directed *d)
+{
+	if (!env || !d)
+		return LB_DIRECT_DROP;
+	if ((lb_conn_options(env, d->flow.conn.word) & LB_POOL_PROXY) && lb_proxy_is_acked(env, d))
+		return LB_DIRECT_TRACK;
+	if (lb_retry_withholds(env, d)) {
+		if (!lb_direct_note(env, d, 0))
+			return lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE);
+		lb_segment_make_stray(&d->segment);
+		return LB_DIRECT_EDIT;
+	}
+	return !(d->flow.conn.word & LB_CONN_ABORTED) && lb_refusal_hide(env, d) ? LB_DIRECT_EDIT : LB_DIRECT_TRACK;
+}
+
+/* For an ICMP error in place of the answer to a SYN. One that is withheld counts as a refusal. */
+lb_cold int lb_track_error(struct lb_env *env, struct lb_directed *d)
+{
+	if (!env || !d)
+		return LB_DIRECT_DROP;
+	d->segment.numbers.flags = 0;
+	if (!lb_retry_withholds(env, d))
+		return LB_DIRECT_TO_CLIENT;
+	d->state = lb_direct_state(LB_TCP_RST, d->flow.conn.word);
+	lb_direct_note(env, d, 0);
+	return lb_direct_drop(d, LB_REASON_REFUSAL_WITHHELD);
+}
+
+lb_inline int lb_track_finish(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d, int action)
+{
+	if (action != LB_DIRECT_EDIT || lb_segment_finish(env, hook, &d->segment))
+		return action;
+	return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
+}
+
+/* lb_track for a server's packet. */
+lb_cold int lb_track_reply(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+{
+	int action = LB_DIRECT_TRACK;
+
+	if (!env || !d)
+		return LB_DIRECT_DROP;
+	if (d->flow.conn.word & LB_CONN_UDP)
+		return lb_track_datagram(env, hook, d);
+	if (!d->state) /* as there */
+		return lb_track_error(env, d);
+	if (!lb_segment_read(env, hook, &d->segment))
+		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
+	if (lb_is_refusal(d->flow.conn.word, d->segment.numbers.flags))
+		action = lb_track_refusal(env, d);
+	if (action != LB_DIRECT_TRACK)
+		return lb_track_finish(env, hook, d, action);
+	if (lb_awaits_later_connection(env, d->flow.conn.word, d->segment.numbers.flags))
+		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+	if (lb_node_port_is_in_doubt(d->flow.conn.word, d->segment.numbers.flags) && lb_node_port_cedes(env, hook, d))
+		return LB_DIRECT_LEAVE;
+	action = lb_track_numbers(env, d, true);
+	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_DROP)
+		return action == LB_DIRECT_SKIP ? LB_DIRECT_TO_CLIENT : action;
+	/* A turned reply is no packet of either direction. */
+	if ((d->flow.conn.word & LB_CONN_REPLY) && !lb_direct_note(env, d, lb_track_shown(env, d)))
+		return LB_DIRECT_DROP;
+	return lb_track_finish(env, hook, d, action);
+}
+
+/* For a SYN that has found a flow. LB_DIRECT_TRACK: it stays with that flow. */
+lb_inline int lb_track_second_syn(struct lb_env *env, struct lb_directed *d)
+{
+	const uint64_t word = d->flow.conn.word;
+
+	if ((word & LB_CONN_ABORTED) || !lb_may_be_superseded(env, word) || lb_client_has_returned(env, d))
+		return lb_conn_is_half_open(d->flow.conn.word) ? lb_track_retry(env, d) : LB_DIRECT_TRACK;
+	if (!(d->flow.conn.word & LB_CONN_ESTABLISHED)) /* the SYN may be a repetition, whose SYN-ACK is on its way */
+		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+	lb_conn_remove(env, d->flow.index, d->flow.conn.word);
+	d->state = lb_direct_state(LB_TCP_SYN, 0);
+	return LB_DIRECT_OPEN;
+}
+
+/* lb_track for a client's packet. */
+lb_cold int lb_track_request(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+{
 	int action;
 
 	if (!env || !d)
 		return LB_DIRECT_DROP;
-	if (lb_conn_passes_no_reply(d->flow.conn.word)) { /* but its service does */
+	if (d->flow.conn.word & LB_CONN_UDP) { /* it passes no reply, but its service does */
 		lb_conn_remove(env, d->flow.index, d->flow.conn.word);
 		return LB_DIRECT_OPEN;
 	}
-	if (d->flow.conn.word & LB_CONN_UDP)
-		return lb_track_datagram(env, hook, d);
 	if (lb_direct_may_be_stale(env, d) && lb_open_awaits_copy(env, d))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
-	if (d->flow.conn.word & LB_CONN_ONE_WAY)
-		return lb_direct_note(env, d, 0) ? LB_DIRECT_TO_SERVER : lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (!lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
-	reply = d->flow.conn.word & LB_CONN_REPLY;
-	if (!reply && d->opening && lb_may_be_superseded(env, d->flow.conn.word) && !lb_client_has_returned(env, d)) {
-		if (!(d->flow.conn.word & LB_CONN_ESTABLISHED)) /* the SYN may be a repetition, whose SYN-ACK is on its way */
-			return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
-		lb_conn_remove(env, d->flow.index, d->flow.conn.word);
-		d->state = lb_direct_state(LB_TCP_SYN, 0);
-		return LB_DIRECT_OPEN;
-	}
+	action = d->opening ? lb_track_second_syn(env, d) : LB_DIRECT_TRACK;
+	if (action != LB_DIRECT_TRACK)
+		return action;
+	if (d->flow.conn.word & LB_CONN_ONE_WAY)
+		return lb_direct_note(env, d, 0) ? LB_DIRECT_TO_SERVER : lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (lb_awaits_later_connection(env, d->flow.conn.word, d->segment.numbers.flags))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
-	if (reply && lb_node_port_is_in_doubt(d->flow.conn.word, d->segment.tcp[LB_TCP_FLAGS]) && lb_node_port_cedes(env, hook, d))
-		return LB_DIRECT_LEAVE;
-	if (lb_track_is_refusal(d->flow.conn.word, d->segment.numbers.flags) && lb_refusal_hide(env, d))
-		return lb_segment_finish(env, hook, &d->segment) ? LB_DIRECT_EDIT : lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
-	action = lb_track_numbers(env, d);
-	/* These three leave the flow's state as it is. A skipped reply still goes to its client. */
-	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_DROP || action == LB_DIRECT_RESET)
-		return action == LB_DIRECT_SKIP ? LB_DIRECT_TO_CLIENT : action == LB_DIRECT_RESET ? lb_direct_reset(d) : action;
+	action = lb_track_numbers(env, d, false);
+	/* These three leave the flow's state as it is. */
+	if (action == LB_DIRECT_LEAVE || action == LB_DIRECT_DROP || action == LB_DIRECT_RESET)
+		return action == LB_DIRECT_RESET ? lb_direct_reset(d) : action;
 	if (action == LB_DIRECT_OPEN && !lb_conn_remove(env, d->flow.index, d->flow.conn.word))
 		return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
-	/* A turned reply is no packet of either direction. */
-	if (action != LB_DIRECT_OPEN &&
-	    (reply != !!(d->flow.conn.word & LB_CONN_REPLY) || lb_direct_note(env, d, lb_track_shown(env, d))))
-		return action != LB_DIRECT_EDIT || lb_segment_finish(env, hook, &d->segment) ? action : LB_DIRECT_DROP;
-	/* The flow has ended, so a request opens another. Its header is read again, because the copy may have been edited. */
-	if (reply || !lb_segment_read(env, hook, &d->segment))
+	if (action != LB_DIRECT_OPEN && lb_direct_note(env, d, lb_track_shown(env, d)))
+		return lb_track_finish(env, hook, d, action);
+	/* The flow has ended, so the packet opens another. Its header is read again, because the copy may have been edited. */
+	if (!lb_segment_read(env, hook, &d->segment))
 		return LB_DIRECT_DROP;
-	d->state = lb_direct_state(d->segment.tcp[LB_TCP_FLAGS], 0);
+	d->state = lb_direct_state(d->segment.numbers.flags, 0);
 	return LB_DIRECT_OPEN;
+}
+
+/* After LB_DIRECT_TRACK. Returns enum lb_direct_action; LB_DIRECT_OPEN: the client's packet needs a new flow. */
+lb_inline int lb_track(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+{
+	return d->flow.conn.word & LB_CONN_REPLY ? lb_track_reply(env, hook, d) : lb_track_request(env, hook, d);
 }
 
 lb_inline bool lb_direct_is_undecided(int action)

@@ -138,20 +138,6 @@ void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t
 			sweep_entry(&env, group * LB_CONN_WAYS + lb_tags_way(used), (uint32_t)(now_ns >> LB_TICK_SHIFT));
 }
 
-void director_correct_active(const struct lb_director_tables *t, uint64_t now_ns, int32_t counts[LB_SERVERS_MAX])
-{
-	for (uint32_t i = 0; i < t->groups * LB_CONN_WAYS; i++) {
-		const uint64_t word = lb_read_once(&t->tags[i / LB_CONN_WAYS]) ? lb_read_once(&t->conns[i].word) : 0;
-		const uint32_t id = lb_conn_server(word);
-
-		if ((word & LB_CONN_KIND) == LB_CONN_LIVE)
-			counts[id] -= lb_conn_load(word) == LB_LOAD_ACTIVE && lb_conn_is_half_open(word);
-		else if ((word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_UDP) && t->servers[id].state <= LB_SERVER_DRAIN)
-			counts[id] += lb_conn_idle(word, (uint32_t)(now_ns >> LB_TICK_SHIFT)) <
-				      (word & LB_CONN_COUNTED ? LB_TICKS_SETTLED : LB_TICKS_UNANSWERED);
-	}
-}
-
 static void follow_drain(const struct lb_director_tables *t, struct lb_server *s, uint32_t now)
 {
 	const uint32_t step = now / 2 % DRAIN_STEPS + 1, ticks = 2 * ((step + DRAIN_STEPS - s->drained) % DRAIN_STEPS);
@@ -210,7 +196,7 @@ void director_free_unused(struct lb_director_tables *t)
 	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
 		struct lb_server *s = &t->servers[id];
 
-		if (s->state == LB_SERVER_REMOVED && !lb_read_once(lb_director_load(t, id))) {
+		if (lb_server_is_removed(s->state) && !lb_read_once(lb_director_load(t, id))) {
 			lb_write_once8(&s->state, LB_SERVER_FREE);
 			LB_SET(s->free_s, 0);
 		}

@@ -46,7 +46,7 @@ lb_inline void lb_outcome_balance(struct lb_outcome_counters *c, uint32_t epoch,
 
 	if (*slot >> 32 != epoch) {
 		c->overdue += (uint64_t)(int32_t)balance;
-		c->timed_until = c->attempts + LB_TIMED_SYNS;
+		c->timed_until = (uint32_t)c->attempts + LB_TIMED_SYNS;
 		balance = 0;
 	}
 	*slot = (uint64_t)epoch << 32 | (balance + (uint32_t)change);
@@ -86,7 +86,7 @@ lb_inline void lb_outcome_syn(struct lb_env *env, struct lb_outcome_counters *c,
 	uint32_t hash;
 
 	lb_outcome_begin_wait(c, epoch);
-	if (c->attempts > c->timed_until && c->attempts % LB_TIMED_SYNS)
+	if ((int32_t)((uint32_t)c->attempts - c->timed_until) > 0 && c->attempts % LB_TIMED_SYNS)
 		return;
 	times = lb_env_syn_times(env);
 	hash = lb_syn_time_hash(flow, epoch);

@@ -39,8 +39,9 @@ enum {
 struct lb_outcome_counters {
 	uint64_t recent[LB_EPOCHS_KEPT]; /* | epoch (32) | its balance (32, signed) | */
 	uint64_t attempts, answered, completed;
-	uint64_t timed_until; /* SYNs are timed while attempts is below this */
-	uint64_t overdue;     /* the balances of epochs that have left recent; signed */
+	uint32_t timed_until; /* SYNs are timed while the low half of attempts is below this */
+	uint32_t retries;
+	uint64_t overdue; /* the balances of epochs that have left recent; signed */
 	uint64_t refused, resets;
 	uint64_t answer_us, answer_times[LB_ANSWER_BUCKETS];
 };
@@ -58,6 +59,7 @@ struct lb_outcomes {
 	uint64_t refused;    /* in time, by a reset */
 	uint64_t unanswered; /* for 1 to 2 s */
 	uint64_t completed;  /* by the client's ACK */
+	uint64_t retries;    /* a server's handshakes that were scheduled anew */
 	uint64_t resets;     /* by the backend, of connections that it had answered and the client had not closed */
 	uint64_t answer_us, answer_times[LB_ANSWER_BUCKETS]; /* of the timed SYNs; not cumulative */
 };
@@ -88,6 +90,7 @@ static inline void lb_outcomes_add(struct lb_outcomes *sum, const struct lb_outc
 	sum->refused += c->refused;
 	sum->completed += c->completed;
 	sum->resets += c->resets;
+	sum->retries += c->retries;
 	sum->answer_us += c->answer_us;
 	for (int i = 0; i < LB_ANSWER_BUCKETS; i++)
 		sum->answer_times[i] += c->answer_times[i];
@@ -116,6 +119,7 @@ static inline void lb_outcome_counters_merge(struct lb_outcome_counters *to, con
 	to->overdue += from->overdue;
 	to->refused += from->refused;
 	to->resets += from->resets;
+	to->retries += from->retries;
 	to->answer_us += from->answer_us;
 	for (int i = 0; i < LB_ANSWER_BUCKETS; i++)
 		to->answer_times[i] += from->answer_times[i];

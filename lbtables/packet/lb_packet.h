@@ -19,6 +19,7 @@ enum {
 	LB_TCP_SYN = 0x02,
 	LB_TCP_RST = 0x04,
 	LB_TCP_ACK = 0x10,
+	LB_TCP_URG = 0x20,
 	LB_IP_MIN = 20,
 	LB_IP6_LEN = 40,
 	LB_TCP_MIN = 20,
@@ -117,6 +118,7 @@ struct lb_ip {
 	uint8_t proto; /* for an ICMP error: of the flow it is about */
 	uint8_t ttl, tos;
 	uint8_t tcp_flags;
+	bool has_payload; /* of TCP */
 	bool fragment_first, fragment_later;
 	bool ipv6; /* the addresses above are a pseudo address and a handle */
 };
@@ -146,6 +148,7 @@ lb_inline enum lb_parsed lb_parse_ip(struct lb_ip *out, uint8_t *ip, const uint8
 	out->sport_be = 0;
 	out->dport_be = 0;
 	out->tcp_flags = 0;
+	out->has_payload = false;
 	out->fragment_later = (fragment & LB_IP_OFFSET_BE) != 0;
 	out->fragment_first = !out->fragment_later && (fragment & LB_IP_MF_BE) != 0;
 	return LB_PARSED_OK;
@@ -198,6 +201,7 @@ lb_inline enum lb_parsed lb_parse_transport(struct lb_ip *out, uint8_t *l4, cons
 		if (offset < LB_TCP_MIN || (offset > room && !out->fragment_first))
 			return LB_PARSED_MALFORMED;
 		out->tcp_flags = l4[LB_TCP_FLAGS];
+		out->has_payload = room > offset;
 		out->check = l4 + LB_TCP_CHECK;
 	} else if (out->proto == LB_PROTO_UDP) {
 		uint32_t length;

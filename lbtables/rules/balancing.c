@@ -306,7 +306,8 @@ static bool parse_eject(const char *text, struct balancing *to)
 	uint32_t after = EJECT_AFTER, seconds = EJECT_S;
 
 	if (strcmp(text, "off") == 0 || strcmp(text, "false") == 0) {
-		after = seconds = 0;
+		after = 0;
+		seconds = BALANCING_EJECT_OFF;
 	} else if (strcmp(text, "on") != 0 && strcmp(text, "true") != 0) {
 		if (!take_number(&text, 1, EJECT_AFTER_MAX, &after))
 			return false;
@@ -328,6 +329,8 @@ static void format_eject(const struct balancing *from, char text[BALANCING_TEXT_
 {
 	if (from->eject_after)
 		FORMAT(text, "%u,%us", from->eject_after, from->eject_s);
+	else if (from->eject_s == BALANCING_EJECT_OFF)
+		FORMAT(text, "off");
 }
 
 static bool parse_canary_of(const char *text, struct balancing *to)

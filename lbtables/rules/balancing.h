@@ -21,7 +21,7 @@
 
 enum {
 	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
-	BALANCING_LEVEL = 6,
+	BALANCING_LEVEL = 7,
 	BALANCING_IPV6_LEVEL = 2, /* families, and IPv6 in the other options' values */
 	BALANCING_EJECT_LEVEL = 3,
 	BALANCING_ROUTE_ALWAYS_LEVEL = 4,
@@ -29,6 +29,7 @@ enum {
 	BALANCING_SLOW_START_LEVEL = 4,
 	BALANCING_SYNC_KEY_LEVEL = 5,
 	BALANCING_NO_REPLY_LEVEL = 6,
+	BALANCING_RETRIES_LEVEL = 7,
 	BALANCING_OPTIONS_MAX = 16,
 	BALANCING_ADDRESSES_MAX = 8,
 	BALANCING_NAME_SIZE = 64,
@@ -76,7 +77,7 @@ struct balancing {
 	uint32_t max_connections;               /* for each task; 0: no limit */
 	uint32_t rate;                          /* new connections a second from one source; 0: no limit */
 	uint32_t syn_cookies;                   /* SYNs a second to a task, or LB_SYN_COOKIES_OFF; 0: the default */
-	uint16_t eject_after, eject_s;          /* failures in a row, and the first ejection's length; 0: off */
+	uint16_t eject_after, eject_s;          /* failures in a row, and the first ejection's length; 0: not set, or off */
 	uint16_t share;                         /* of BALANCING_SHARE_ALL */
 	uint8_t has_share;
 	uint8_t affinity_prefix, rate_prefix; /* 1 to 32 where the option is set */
@@ -86,6 +87,9 @@ struct balancing {
 	char canary_of[BALANCING_NAME_SIZE]; /* a service's name, padded with zeros */
 };
 _Static_assert(sizeof(struct balancing) == 20 * BALANCING_ADDRESSES_MAX + 40 + BALANCING_NAME_SIZE, "no padding");
+
+/* As eject_s: the option is off, which for servers differs from not set. */
+enum { BALANCING_EJECT_OFF = UINT16_MAX };
 
 struct balancing_option {
 	const char *name;

@@ -60,6 +60,23 @@ static void mark(struct outlier *o, struct outlier_counts counts, int64_t now_ms
 	}
 }
 
+/* With the option, an ejected backend serves its time, whatever it answers to stragglers. */
+static bool has_recovered(const struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)
+{
+	if (policy.is_default)
+		return counts.answered || (policy.doubts_probes && now_ms - o->since_ms >= OUTLIER_DOUBT_MS);
+	return (o->cause == OUTLIER_HANGS ? counts.has_data : counts.answered) && !o->ejected;
+}
+
+static bool is_suspect(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)
+{
+	const enum outlier_result seen = count_failures(o, policy.after, counts, now_ms);
+
+	if (now_ms < o->until_ms)
+		return false;
+	return seen || (policy.is_default && (counts.refused || o->refused));
+}
+
 void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)
 {
 	if (!policy.after) {
@@ -67,31 +84,32 @@ void outlier_observe(struct outlier *o, struct outlier_policy policy, struct out
 		return;
 	}
 	if (outlier_fails(o)) {
-		/* An ejected backend serves its time, whatever it answers to stragglers. */
-		if ((o->cause == OUTLIER_HANGS ? counts.has_data : counts.answered) && !o->ejected)
-			clear(o, policy, now_ms + OUTLIER_REST_MS, now_ms);
+		if (has_recovered(o, policy, counts, now_ms))
+			clear(o, policy, policy.is_default ? now_ms : now_ms + OUTLIER_REST_MS, now_ms);
 		else if (now_ms >= o->until_ms)
 			o->state = OUTLIER_RETRIAL;
 		return;
 	}
 	for (; o->level && now_ms >= o->decays_ms; o->level--)
 		o->decays_ms += decay_ms(policy);
-	o->state = count_failures(o, policy.after, counts, now_ms) && now_ms >= o->until_ms ? OUTLIER_SUSPECT : OUTLIER_WELL;
-	o->may_hang = is_mute(o, policy.after, counts, now_ms) && o->state == OUTLIER_WELL;
+	o->state = is_suspect(o, policy, counts, now_ms) ? OUTLIER_SUSPECT : OUTLIER_WELL;
+	o->may_hang = !policy.is_default && is_mute(o, policy.after, counts, now_ms) && o->state == OUTLIER_WELL;
 	if (o->may_hang)
 		o->state = OUTLIER_SUSPECT;
 }
 
-uint32_t outlier_probe_ms(const struct outlier *o)
+uint32_t outlier_probe_ms(const struct outlier *o, struct outlier_policy policy)
 {
 	if (o->state == OUTLIER_SUSPECT)
 		return o->may_hang ? OUTLIER_RETRIAL_MS : OUTLIER_PROBE_MS;
-	return o->state == OUTLIER_RETRIAL ? OUTLIER_RETRIAL_MS : 0;
+	if (o->state != OUTLIER_RETRIAL)
+		return 0;
+	return policy.is_default ? OUTLIER_DEFAULT_RETRIAL_MS : OUTLIER_RETRIAL_MS;
 }
 
 void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms)
 {
-	if (!outlier_probe_ms(o))
+	if (!outlier_probe_ms(o, policy))
 		return;
 	if (result == OUTLIER_ACCEPTS) {
 		clear(o, policy, outlier_fails(o) ? now_ms : now_ms + OUTLIER_REST_MS, now_ms);
@@ -101,7 +119,7 @@ void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlie
 		o->since_ms = now_ms;
 	o->state = OUTLIER_FAILING;
 	o->cause = result;
-	o->level += o->level < OUTLIER_LEVEL_MAX;
+	o->level += o->level < (policy.is_default ? 1U : OUTLIER_LEVEL_MAX);
 	o->until_ms = now_ms + (int64_t)o->level * policy.base_ms;
 }
 

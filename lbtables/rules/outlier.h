@@ -13,28 +13,37 @@
  * decides. As in Envoy, the time is the base time multiplied by a level, which rises with each failed probe up to a
  * bound, and falls while the backend is well.
  *
- * Without the option there are no probes and no ejection: the counts alone mark a backend as failing, for the live page.
+ * A server without the option has the *default policy*, which is quick and forgiving. One refusal raises a suspicion, an ejection
+ * lasts until a probe passes, and no probe reaches the server's program.
+ *
+ * Other backends get no probes and no ejection: the counts alone mark one as failing, for the live page.
  */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 enum {
-	OUTLIER_PATIENCE_MS = 200,        /* for a SYN-ACK, before a SYN counts as ignored */
-	OUTLIER_PROBE_MS = 300,           /* a suspect's probe; any SYN-ACK meanwhile clears it too */
-	OUTLIER_RETRIAL_MS = 2000,        /* longer, so that a distant backend cannot stay out for ever */
-	OUTLIER_REST_MS = 1000,           /* after a passed probe: a scan costs one probe a second */
-	OUTLIER_MUTE_MS = 1000,           /* for a first byte, before accepted connections raise a suspicion */
-	OUTLIER_MUTE_REST_MS = 10 * 1000, /* after that probe has passed, because the backend's program sees it */
-	OUTLIER_LEVEL_MAX = 10,           /* a level decays in this many base times, too */
-	OUTLIER_MARK_AFTER = 3,           /* without the option: failures in a row, ... */
-	OUTLIER_MARK_MIN_MS = 10 * 1000,  /* ... the mark's shortest life, ... */
-	OUTLIER_MARK_MAX_MS = 60 * 1000,  /* ... and its life after the last failure */
+	OUTLIER_PATIENCE_MS = 200,         /* for a SYN-ACK, before a SYN counts as ignored */
+	OUTLIER_PROBE_MS = 300,            /* a suspect's probe; any SYN-ACK meanwhile clears it too */
+	OUTLIER_RETRIAL_MS = 2000,         /* longer, so that a distant backend cannot stay out for ever */
+	OUTLIER_DEFAULT_AFTER = 3,         /* the default policy: ignored SYNs in a row, ... */
+	OUTLIER_DEFAULT_PAUSE_MS = 500,    /* ... the pause between an ejected server's probes, ... */
+	OUTLIER_DEFAULT_RETRIAL_MS = 1000, /* ... their timeout, ... */
+	OUTLIER_DOUBT_MS = 10 * 1000,      /* ... and the longest ejection by probes that take another way than the clients */
+	OUTLIER_REST_MS = 1000,            /* after a passed probe: a scan costs one probe a second */
+	OUTLIER_MUTE_MS = 1000,            /* for a first byte, before accepted connections raise a suspicion */
+	OUTLIER_MUTE_REST_MS = 10 * 1000,  /* after that probe has passed, because the backend's program sees it */
+	OUTLIER_LEVEL_MAX = 10,            /* a level decays in this many base times, too */
+	OUTLIER_MARK_AFTER = 3,            /* without the option: failures in a row, ... */
+	OUTLIER_MARK_MIN_MS = 10 * 1000,   /* ... the mark's shortest life, ... */
+	OUTLIER_MARK_MAX_MS = 60 * 1000,   /* ... and its life after the last failure */
 };
 
 /* As balancing.eject_after and eject_s. All zeros: the service lacks the option. */
 struct outlier_policy {
 	uint32_t after, base_ms;
+	bool is_default;
+	bool doubts_probes; /* the server may turn them away, and yet accept clients */
 };
 
 /* TCP handshakes since the previous look. */
@@ -65,7 +74,7 @@ struct outlier {
 
 void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms);
 /* The timeout of the probe that is due; 0: none is, and one that runs is needless. */
-uint32_t outlier_probe_ms(const struct outlier *o);
+uint32_t outlier_probe_ms(const struct outlier *o, struct outlier_policy policy);
 void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms);
 
 static inline bool outlier_fails(const struct outlier *o)

@@ -7,17 +7,22 @@
 
 #define NAMED(name, of_label)     .key = (name), .label = BALANCING_LABEL_PREFIX of_label
 #define SWITCH(if_false, if_true) .kind = SERVER_OPTION_SWITCH, .words = {"false", "true"}, .flags = {if_false, if_true}
-#define NUMBER(field, most, what) \
-	.kind = SERVER_OPTION_NUMBER, .offset = offsetof(struct director_options, field), .max = (most), .noun = (what)
+#define NUMBER(field, least, most, what)                                                                                 \
+	.kind = SERVER_OPTION_NUMBER, .offset = offsetof(struct director_options, field), .min = (least), .max = (most), \
+	.noun = (what)
 #define ONLY_WITH(way) .needs_forward = true, .forward = (way)
+
+enum { RETRIES_MAX = 8 };
 
 const struct server_option server_options[] = {
     {NAMED("forward", "forward"), .kind = SERVER_OPTION_WORD},
     {NAMED("sources", "sources"), .kind = SERVER_OPTION_LIST},
-    {NAMED("gue_port", "gue-port"), NUMBER(gue_port, UINT16_MAX, "a port"), .has_field = true, ONLY_WITH(LB_FORWARD_GUE)},
+    {NAMED("gue_port", "gue-port"), NUMBER(gue_port, 1, UINT16_MAX, "a port"), .has_field = true, ONLY_WITH(LB_FORWARD_GUE)},
     {NAMED("timeouts", "timeouts"), .kind = SERVER_OPTION_PAIRS},
     {NAMED("port_reuse", "port-reuse"), SWITCH(LB_POOL_RESTS_PORTS, 0), ONLY_WITH(LB_FORWARD_FULLNAT)},
     {NAMED("proxy_protocol", "proxy-protocol"), SWITCH(0, LB_POOL_PROXY), .protocol = IPPROTO_TCP},
+    {NAMED("retries", "retries"), NUMBER(tries, 0, RETRIES_MAX, "a number of retries"), .protocol = IPPROTO_TCP,
+     .level = BALANCING_RETRIES_LEVEL},
     {NAMED("udp_one_reply", "udp-one-reply"), SWITCH(LB_POOL_MANY_REPLIES, LB_POOL_ONE_REPLY), .protocol = IPPROTO_UDP,
      ONLY_WITH(LB_FORWARD_FULLNAT)},
     {NAMED("udp_no_reply", "udp-no-reply"), SWITCH(0, SERVER_OPTION_NO_REPLY), .protocol = IPPROTO_UDP,
@@ -39,7 +44,8 @@ static uint32_t flags_of(const struct server_option *option)
 	return flags;
 }
 
-static uint32_t number_of(const struct server_option *option, const struct director_options *from)
+/* 0: it is not set. */
+static uint32_t stored_number(const struct server_option *option, const struct director_options *from)
 {
 	uint32_t number;
 
@@ -49,8 +55,10 @@ static uint32_t number_of(const struct server_option *option, const struct direc
 
 void server_option_set(const struct server_option *option, uint32_t value, struct director_options *to)
 {
+	const uint32_t stored = value + 1 - option->min;
+
 	if (option->kind == SERVER_OPTION_NUMBER)
-		memcpy((char *)to + option->offset, &value, sizeof(value));
+		memcpy((char *)to + option->offset, &stored, sizeof(stored));
 	else
 		to->flags = (to->flags & ~flags_of(option)) | option->flags[value];
 }
@@ -58,7 +66,7 @@ void server_option_set(const struct server_option *option, uint32_t value, struc
 bool server_option_is_set(const struct server_option *option, const struct director_options *from)
 {
 	if (option->kind == SERVER_OPTION_NUMBER)
-		return number_of(option, from);
+		return stored_number(option, from);
 	return from->flags & flags_of(option);
 }
 
@@ -67,8 +75,8 @@ static int parse_number(const struct server_option *option, const char *text, st
 	const bool has_only_digits = !text[strspn(text, "0123456789")];
 	const unsigned long long number = strtoull(text, NULL, 10);
 
-	if (!has_only_digits || !number || number > option->max)
-		return error_set(error, -EINVAL, "\"%.40s\" is not %s; use 1 to %u", text, option->noun, option->max);
+	if (!*text || !has_only_digits || number < option->min || number > option->max)
+		return error_set(error, -EINVAL, "\"%.40s\" is not %s; use %u to %u", text, option->noun, option->min, option->max);
 	server_option_set(option, (uint32_t)number, to);
 	return 0;
 }
@@ -97,8 +105,9 @@ void server_option_append(const struct server_option *option, const struct direc
 
 	if (option->kind != SERVER_OPTION_NUMBER || option->has_field)
 		return;
-	if (number_of(option, from))
-		snprintf(line + used, size - used, "%s%s=%u", used ? " " : "", option->key, number_of(option, from));
+	if (stored_number(option, from))
+		snprintf(line + used, size - used, "%s%s=%u", used ? " " : "", option->key,
+			 stored_number(option, from) - 1 + option->min);
 }
 
 uint32_t server_options_flags(void)

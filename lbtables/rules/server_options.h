@@ -37,9 +37,9 @@ struct server_option {
 	const char *words[SERVER_OPTION_WORDS_MAX + 1];
 	uint32_t flags[SERVER_OPTION_WORDS_MAX];
 
-	/* A number from 1: where its uint32_t lies in struct director_options. */
+	/* A number: where its uint32_t lies in struct director_options. That has 1 for the least, and 0 for none. */
 	size_t offset;
-	uint32_t max;
+	uint32_t min, max;
 	const char *noun; /* "a port" */
 	bool has_field;   /* in struct fairlead_service; else the library reports it in `options` */
 

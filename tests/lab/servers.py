@@ -83,10 +83,10 @@ class Programs:
         self.uploads = self.data / "upload"
         self._processes = []
 
-    def start(self, http=(HTTP,), echo=(ECHO,), lines=(LINES,), workers=1):
-        """Starts each program on these ports, if any, and waits until they listen."""
+    def start(self, http=(HTTP,), echo=(ECHO,), lines=(LINES,), workers=1, listen="backlog=65535"):
+        """Starts each program on these ports, if any, and waits until they listen. listen: nginx's options for its ports."""
         lab = self.machine.lab
-        commands = [self._nginx(http, workers)] if http else []
+        commands = [self._nginx(http, workers, listen)] if http else []
         both = ["ipv6"] if lab.ipv6 else []
         commands += [[lab.tools / "udpecho", self.name, port, *both] for port in echo]
         commands += [[lab.tools / "lineserver", port, lab.static / bundle.LOCK_FILE, *both] for port in lines]
@@ -104,20 +104,30 @@ class Programs:
             process.wait(START_S)
         self._processes = []
 
+    def kill(self):
+        self._signal(signal.SIGKILL)
+        for process in self._processes:
+            process.wait(START_S)
+        self._processes = []
+        wait_for(lambda: not self._ports("tcp"), START_S, f"{self.name} listens no more")
+
     def pause(self, paused=True):
         """The programs hang, or go on. The kernel completes handshakes until their backlogs are full."""
+        self._signal(signal.SIGSTOP if paused else signal.SIGCONT)
+
+    def _signal(self, number):
         for process in self._processes:
             workers = pathlib.Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
             for pid in (process.pid, *map(int, workers)):
-                os.kill(pid, signal.SIGSTOP if paused else signal.SIGCONT)
+                os.kill(pid, number)
 
     def backend(self, **keys):
         return {"address": self.address, **keys}
 
-    def _nginx(self, ports, workers):
+    def _nginx(self, ports, workers, options):
         places = {"/data": self.data, "/tmp": self.data, "/static": self.machine.lab.static, "/etc": "/etc/nginx"}
         text = bundle.NGINX_CONF.format(name=self.name, access_log="off", listen="\n".join(
-            f"listen {address}{port} reuseport backlog=65535;" for port in ports
+            f"listen {address}{port} reuseport {options};" for port in ports
             for address in (("", "[::]:") if self.machine.lab.ipv6 else ("",))))
         text = re.sub(rf"(?<= )({'|'.join(places)})\b", lambda found: str(places[found[1]]), text)
         text = text.replace("worker_processes 1;", f"worker_processes {workers}; worker_rlimit_nofile {bundle.FILES_MAX};")

@@ -235,9 +235,10 @@ static json_t *row_of(json_t *rows, const char *service, const char *server, con
 {
 	if (!json_object_get(rows, server))
 		json_object_set_new(rows, server,
-				    json_pack("{ss ss ss* ss sI si si s[]}", "service", service, "server", server, "name",
+				    json_pack("{ss ss ss* ss sI si si si s[]}", "service", service, "server", server, "name",
 					      json_text(from, "name"), "state", json_text(from, "state") ?: "active", "weight",
-					      json_number_or(from, "weight", 1), "up", 0, "connections", 0, "directors"));
+					      json_number_or(from, "weight", 1), "up", 0, "connections", 0, "uses", 0,
+					      "directors"));
 	return json_object_get(rows, server);
 }
 
@@ -262,6 +263,13 @@ static const char *why_down(const json_t *said, const json_t *from)
 }
 
 /* Directors that copy their flows each count all connections. */
+static void add_count(json_t *row, const char *key, json_int_t more, bool copies)
+{
+	const json_int_t sum = json_number_or(row, key, 0);
+
+	json_integer_set(json_object_get(row, key), copies ? MAX(sum, more) : sum + more);
+}
+
 static void add_director(const struct store_view *view, json_t *rows, json_t *answers, const Fl__Node *node, const char *service)
 {
 	const char *no_state = is_unknown(view, answers, node, service) ? "unknown" : "absent";
@@ -276,14 +284,15 @@ static void add_director(const struct store_view *view, json_t *rows, json_t *an
 		json_object_set(own, json_text(row, "server"), row);
 	json_object_foreach (rows, server, row) {
 		const json_t *from = json_object_get(own, server);
-		const json_int_t sum = json_number_or(row, "connections", 0), more = json_number_or(from, "connections", 0);
+		const json_int_t more = json_number_or(from, "connections", 0);
 		const bool is_up = json_is_true(json_object_get(from, "up"));
 		const char *state = json_text(from, "state") ?: no_state;
 		const char *reason = is_up ? NULL : why_down(said, from);
 
 		if (is_up)
 			json_integer_set(json_object_get(row, "up"), json_number_or(row, "up", 0) + 1);
-		json_integer_set(json_object_get(row, "connections"), copies ? MAX(sum, more) : sum + more);
+		add_count(row, "connections", more, copies);
+		add_count(row, "uses", json_number_or(from, "uses", more), copies); /* an earlier release tells none */
 		json_array_append_new(json_object_get(row, "directors"),
 				      json_pack("{ss sb ss sI sI ss*}", "node", name_of(node), "up", is_up, "state", state,
 						"weight", json_number_or(from, "weight", 0), "connections", more, "reason",

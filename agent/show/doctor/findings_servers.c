@@ -108,7 +108,7 @@ static void judge_servers(json_t *all, const struct facts *f, const struct rule 
 /* The tasks have replaced the servers, or only other nodes direct those. */
 static bool is_left_to_tasks(const struct server_list *list, const struct server_pool *pool)
 {
-	const bool lists_none = !pool->count || list->rows[pool->first].entry.state == LB_SERVER_REMOVED;
+	const bool lists_none = !pool->count || lb_server_is_removed(list->rows[pool->first].entry.state);
 
 	return pool->is_reply_only || (pool->has_tasks && lists_none);
 }

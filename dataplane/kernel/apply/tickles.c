@@ -12,7 +12,7 @@ bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t
 	for (uint32_t id = 1; id < (t->server_count ?: LB_SERVERS_MAX); id++) {
 		const uint64_t bit = 1ULL << id % 64;
 
-		if (t->servers[id].state != LB_SERVER_DOWN || !(t->pools[t->servers[id].pool].options & LB_POOL_RESETS)) {
+		if (!lb_server_is_cut_off(t->servers[id].state, t->pools[t->servers[id].pool].options)) {
 			tickles->down[id / 64] &= ~bit;
 		} else if (!(tickles->down[id / 64] & bit)) {
 			tickles->down[id / 64] |= bit;
@@ -22,6 +22,14 @@ bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t
 		}
 	}
 	return tickles->passes;
+}
+
+static void send_both(struct inject_packet packet, uint8_t syn_flags, const struct inject_way *way)
+{
+	packet.tcp_flags = LB_TCP_ACK;
+	(void)inject_send(&packet, way);
+	packet.tcp_flags = syn_flags;
+	(void)inject_send(&packet, way);
 }
 
 static void tickle(const struct lb_tables *tables, uint32_t index, const struct lb_conn *conn)
@@ -34,18 +42,16 @@ static void tickle(const struct lb_tables *tables, uint32_t index, const struct 
 	const uint32_t ports = is_one_way ? conn->ports : conn->to_ports;
 
 	if (!(conn->word & LB_CONN_RESET))
-		(void)inject_send(&(struct inject_packet){.from = {ends.frontend},
-							  .to = {ends.client},
-							  .from_port = ntohs((uint16_t)(conn->ports >> 16)),
-							  .to_port = ntohs((uint16_t)conn->ports),
-							  .tcp_flags = LB_TCP_ACK},
-				  NULL);
-	(void)inject_send(&(struct inject_packet){.from = {ends.source},
-						  .to = is_one_way ? ip_address_of6(ends.frontend) : way.server,
-						  .from_port = ntohs((uint16_t)ports),
-						  .to_port = ntohs((uint16_t)(ports >> 16)),
-						  .tcp_flags = LB_TCP_ACK},
-			  is_one_way && server->forward != LB_FORWARD_LOCAL ? &way : NULL);
+		send_both((struct inject_packet){.from = {ends.frontend},
+						 .to = {ends.client},
+						 .from_port = ntohs((uint16_t)(conn->ports >> 16)),
+						 .to_port = ntohs((uint16_t)conn->ports)},
+			  LB_TCP_SYN | LB_TCP_ACK, NULL);
+	send_both((struct inject_packet){.from = {ends.source},
+					 .to = is_one_way ? ip_address_of6(ends.frontend) : way.server,
+					 .from_port = ntohs((uint16_t)ports),
+					 .to_port = ntohs((uint16_t)(ports >> 16))},
+		  LB_TCP_SYN, is_one_way && server->forward != LB_FORWARD_LOCAL ? &way : NULL);
 }
 
 static bool is_open_tcp(uint64_t word)

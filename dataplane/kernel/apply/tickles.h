@@ -2,9 +2,12 @@
 #ifndef FL_DATAPLANE_KERNEL_APPLY_TICKLES_H
 #define FL_DATAPLANE_KERNEL_APPLY_TICKLES_H
 /*
- * Ends the idle connections of a server that is down, for "on_down": "reset". A reset needs the exact sequence number (RFC 5961),
- * which the node does not keep. So it sends each side an ACK with wrong numbers.
- * That side answers with the right ones, and the data plane turns the answer into a reset.
+ * Ends the idle connections of a server that has lost its role, for "on_down": "reset". A reset needs the exact sequence number
+ * (RFC 5961), which the node does not keep. So it sends each side segments with wrong numbers. That side answers with the right
+ * ones, and the data plane turns the answer into a reset.
+ *
+ * One segment is an ACK, which conntrack finds invalid. The other repeats the other side's part of the handshake, which conntrack
+ * lets pass at any number, but which older kernels answer only 1,000 times a second.
  */
 #include "lbtables/lb_tables.h"
 

@@ -74,7 +74,7 @@ static void step_backend(struct history *h, struct backend *b)
 	uint32_t timeout_ms;
 
 	outlier_observe(&b->rule, h->policy, traffic(h, b), h->now_ms);
-	timeout_ms = outlier_probe_ms(&b->rule);
+	timeout_ms = outlier_probe_ms(&b->rule, h->policy);
 	b->probe_began_ms = !timeout_ms ? 0 : b->probe_began_ms ? b->probe_began_ms : h->now_ms;
 	if (timeout_ms && (b->truth != OUTLIER_IGNORES || h->now_ms - b->probe_began_ms >= timeout_ms)) {
 		b->probe_began_ms = 0;
@@ -123,7 +123,7 @@ static void play(unsigned int seed)
 {
 	struct history h = {.seed = seed, .now_ms = STEP_MS};
 
-	h.policy = (struct outlier_policy){1 + below(&h, 2 * PER_STEP), 1000 * (1 + below(&h, 3))};
+	h.policy = (struct outlier_policy){.after = 1 + below(&h, 2 * PER_STEP), .base_ms = 1000 * (1 + below(&h, 3))};
 	h.count = 1 + below(&h, BACKENDS_MAX);
 	for (int step = 0; step < STEPS; step++, h.now_ms += STEP_MS) {
 		struct backend *b = &h.at[below(&h, (uint32_t)h.count)];
@@ -155,19 +155,19 @@ static void random_histories_keep_the_promises(void **state)
 
 static void an_answer_ends_a_run_of_failures(void **state)
 {
-	const struct outlier_policy policy = {3, 5000};
+	const struct outlier_policy policy = {.after = 3, .base_ms = 5000};
 	struct outlier o = {0};
 
 	(void)state;
 	outlier_observe(&o, policy, (struct outlier_counts){2, 0, 2, 0, false}, 100);
 	outlier_observe(&o, policy, (struct outlier_counts){9, 1, 8, 0, false}, 200);
 	outlier_observe(&o, policy, (struct outlier_counts){2, 0, 2, 0, false}, 300);
-	assert_int_equal(outlier_probe_ms(&o), 0);
+	assert_int_equal(outlier_probe_ms(&o, policy), 0);
 	outlier_observe(&o, policy, (struct outlier_counts){1, 0, 1, 0, false}, 400);
-	assert_int_equal(outlier_probe_ms(&o), OUTLIER_PROBE_MS);
+	assert_int_equal(outlier_probe_ms(&o, policy), OUTLIER_PROBE_MS);
 	outlier_probed(&o, policy, OUTLIER_ACCEPTS, 400);
 	outlier_observe(&o, policy, (struct outlier_counts){9, 0, 9, 0, false}, 300 + OUTLIER_REST_MS);
-	assert_int_equal(outlier_probe_ms(&o), 0);
+	assert_int_equal(outlier_probe_ms(&o, policy), 0);
 }
 
 static void without_the_option_counts_mark_a_backend(void **state)
@@ -180,7 +180,7 @@ static void without_the_option_counts_mark_a_backend(void **state)
 	assert_false(outlier_fails(&o));
 	outlier_observe(&o, none, (struct outlier_counts){0}, 4000);
 	assert_int_equal(o.cause, OUTLIER_IGNORES);
-	assert_int_equal(outlier_probe_ms(&o), 0);
+	assert_int_equal(outlier_probe_ms(&o, none), 0);
 	outlier_observe(&o, none, (struct outlier_counts){5, 5, 0, 0, false}, 6000);
 	assert_true(outlier_fails(&o));
 	outlier_observe(&o, none, (struct outlier_counts){0}, 4000 + OUTLIER_MARK_MIN_MS);
@@ -195,7 +195,7 @@ static void without_the_option_counts_mark_a_backend(void **state)
 static void connections_without_data_raise_a_suspicion(void **state)
 {
 	const struct outlier_counts mute = {.attempts = 3, .answered = 3, .completed = 3};
-	const struct outlier_policy policy = {3, 5000};
+	const struct outlier_policy policy = {.after = 3, .base_ms = 5000};
 	struct outlier o = {0};
 	int64_t now_ms = 1;
 
@@ -203,17 +203,17 @@ static void connections_without_data_raise_a_suspicion(void **state)
 	outlier_observe(&o, policy, mute, now_ms);
 	outlier_observe(&o, policy, (struct outlier_counts){.has_data = true}, now_ms += OUTLIER_MUTE_MS);
 	outlier_observe(&o, policy, mute, now_ms += STEP_MS);
-	assert_int_equal(outlier_probe_ms(&o), 0);
+	assert_int_equal(outlier_probe_ms(&o, policy), 0);
 	outlier_observe(&o, policy, mute, now_ms += OUTLIER_MUTE_MS);
-	assert_true(o.may_hang && outlier_probe_ms(&o));
+	assert_true(o.may_hang && outlier_probe_ms(&o, policy));
 	outlier_probed(&o, policy, OUTLIER_ACCEPTS, now_ms); /* a collector, which never answers */
 	outlier_observe(&o, policy, mute, now_ms + STEP_MS);
 	outlier_observe(&o, policy, mute, now_ms + OUTLIER_MUTE_REST_MS - STEP_MS);
-	assert_int_equal(outlier_probe_ms(&o), 0);
+	assert_int_equal(outlier_probe_ms(&o, policy), 0);
 	outlier_observe(&o, policy, mute, now_ms += OUTLIER_MUTE_REST_MS);
 	outlier_probed(&o, policy, OUTLIER_HANGS, now_ms);
 	outlier_observe(&o, policy, mute, now_ms + policy.base_ms);
-	assert_true(outlier_fails(&o) && o.may_hang && outlier_probe_ms(&o));
+	assert_true(outlier_fails(&o) && o.may_hang && outlier_probe_ms(&o, policy));
 }
 
 int main(void)

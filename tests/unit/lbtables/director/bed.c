@@ -281,7 +281,7 @@ struct outcome bed_direct(struct lb_env *env, struct packet *p, bool from_node)
 	memcpy(in, packet_at(p, 0), length);
 	memcpy(f.bytes + f.head, in, length);
 	if (from_node)
-		o.action = lb_host_local_reply(env, &f, &d) ? LB_DIRECT_TO_CLIENT : LB_DIRECT_SKIP;
+		o.action = lb_host_local_reply(env, &f, &d);
 	else
 		o.action = lb_host_direct(env, &f, &d);
 	o.reason = o.action == LB_DIRECT_SKIP || o.action == LB_DIRECT_LEAVE ? 0 : d.reason;

@@ -132,7 +132,7 @@ struct outcome families_direct(struct lb_env *env, struct packet *p, bool from_n
 	memcpy(f.bytes + f.head, packet_at(p, 0), f.length);
 	memset(&d, 0xa5, sizeof(d));
 	if (from_node)
-		o.action = lb_host_local_reply_any(env, &f, &d) ? LB_DIRECT_TO_CLIENT : LB_DIRECT_SKIP;
+		o.action = lb_host_local_reply_any(env, &f, &d);
 	else
 		o.action = lb_host_direct_any(env, &f, &d);
 	o.reason = o.action == LB_DIRECT_SKIP || o.action == LB_DIRECT_LEAVE ? 0 : d.reason;

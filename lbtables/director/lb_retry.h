@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
+#ifndef FL_LBTABLES_DIRECTOR_LB_RETRY_H
+#define FL_LBTABLES_DIRECTOR_LB_RETRY_H
+/*
+ * Moves a handshake that has failed to another server. The client repeats its SYN, so the node keeps no packet and shifts no number.
+ *
+ *   client             director                                       server
+ *   SYN           -->                                            -->  A
+ *   a stray ACK   <--  withholds the refusal                     <--  reset, ICMP error, or nothing
+ *   SYN again     -->  ends the flow, and opens one that avoids A -->  B
+ *
+ * A handshake that has been retried, or whose SYN had data, gets an entry of its own: its *history*. No other pays anything.
+ * The entry gives way like a half-open flow, and the count of retries then begins anew.
+ */
+#include "lbtables/director/lb_pool.h"
+#include "lbtables/director/lb_record.h"
+
+/* In a history, numbers[0] is the SYN's number, and numbers[1] has these. */
+enum {
+	LB_HISTORY_FIRST_SERVER = 0xffff,
+	LB_HISTORY_RETRY = 1 << 16,
+	LB_HISTORY_RETRIES = 0xff << 16,
+	LB_HISTORY_HAS_DATA = 1 << 24, /* the server's program may have read it (RFC 7413), so no other server may get it */
+};
+
+enum {
+	LB_TICKS_REFUSED = 8,                     /* so long after a refusal, a SYN from the same port may be its repetition */
+	LB_HANDOFF_NS = 1 << (LB_TICK_SHIFT - 5), /* a frame's way from XDP or DPDK to tc is shorter */
+	LB_SYN_SPAN = LB_PROXY6_LEN + UINT16_MAX, /* of the numbers that a refusal may acknowledge */
+};
+
+/* Is this a server's reset of a SYN? A SYN-ACK before it may have been lost, or a forged handshake's. */
+lb_inline bool lb_is_refusal(uint64_t word, uint32_t tcp_flags)
+{
+	if ((tcp_flags & (LB_TCP_RST | LB_TCP_ACK)) != (LB_TCP_RST | LB_TCP_ACK))
+		return false;
+	return (word & (LB_CONN_REPLY | LB_CONN_ESTABLISHED)) == LB_CONN_REPLY;
+}
+
+/* The key is the client's, with its addresses swapped. flow: either entry. */
+lb_inline void lb_history_key(const struct lb_conn *flow, struct lb_conn *key)
+{
+	const bool is_reply = flow->word & LB_CONN_REPLY;
+
+	key->addrs = is_reply ? flow->to_addrs : lb_swap_addrs(flow->addrs);
+	key->ports = is_reply ? lb_swap_ports(flow->to_ports) : flow->ports;
+	key->word = LB_CONN_MISSED;
+}
+
+/*
+ * The history of d->flow's handshake, or 0. It leaves the lookup in d->record. One of an earlier connection from the same port has
+ * another number. An ICMP error shows none, so there only a fresh history counts.
+ */
+lb_cold uint32_t lb_history_find(struct lb_env *env, struct lb_directed *d)
+{
+	uint32_t first;
+
+	if (!env || !d)
+		return 0;
+	lb_history_key(&d->flow.conn, &d->record.conn);
+	if (!lb_conn_find(env, &d->record))
+		return 0;
+	first = d->record.conn.numbers[0];
+	if (!d->segment.numbers.flags)
+		return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED ? d->record.conn.numbers[1] : 0;
+	if (d->flow.conn.word & LB_CONN_REPLY) /* the PROXY protocol lowers the number, and data raises it */
+		return d->segment.numbers.ack + LB_PROXY6_LEN - first <= LB_SYN_SPAN ? d->record.conn.numbers[1] : 0;
+	return d->segment.numbers.seq == first ? d->record.conn.numbers[1] : 0;
+}
+
+/* After lb_history_find, for a client's SYN. */
+lb_cold int lb_history_write(struct lb_env *env, struct lb_directed *d, uint32_t history)
+{
+	if (!env || !d)
+		return 0;
+	if (d->record.conn.word != LB_CONN_MISSED && !lb_conn_remove(env, d->record.index, d->record.conn.word))
+		return 0;
+	lb_history_key(&d->flow.conn, &d->record.conn);
+	d->record.conn.numbers[0] = d->segment.numbers.seq;
+	d->record.conn.numbers[1] = history;
+	d->record.conn.to_ports = 0;
+	d->record.conn.word |= (uint64_t)d->now << 32;
+	return lb_conn_insert(env, &d->record);
+}
+
+/* For a SYN with data that has got its flow. The PROXY protocol removes such data. */
+lb_cold int lb_history_note_data(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+{
+	if (!env || !d || (lb_conn_options(env, d->flow.conn.word) & LB_POOL_PROXY))
+		return 0;
+	if (!d->segment.numbers.flags && !lb_segment_read(env, hook, &d->segment))
+		return 0;
+	return lb_history_write(env, d, lb_history_find(env, d) | LB_HISTORY_HAS_DATA);
+}
+
+/* The published port, from either entry. */
+lb_inline uint32_t lb_retry_port_be(const struct lb_conn *flow)
+{
+	return flow->word & LB_CONN_REPLY ? (uint16_t)flow->to_ports : flow->ports >> 16;
+}
+
+/* Has the service retries left for a handshake with this history? Another director's choice of this node stands. */
+lb_inline bool lb_retry_is_allowed(struct lb_env *env, uint64_t word, uint32_t history)
+{
+	const struct lb_server *server = lb_env_server(env, lb_conn_server(word));
+	const struct lb_pool *pool = lb_conn_pool(env, word);
+
+	if (!server || !pool || (word & LB_CONN_ONE_WAY) || LB_PEEK(server->is_director))
+		return false;
+	return (history & LB_HISTORY_RETRIES) / LB_HISTORY_RETRY < lb_pool_retries(pool);
+}
+
+/*
+ * Looks for a server other than d->flow's, up to this enum lb_resort, and marks d->flow's as one that has just failed.
+ * 1: there is one, and d->pick is ready for the scheduler.
+ */
+lb_cold int lb_retry_find_other(struct lb_env *env, struct lb_directed *d, uint32_t last_resort)
+{
+	const struct lb_server *server =
+	    env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server *)0;
+	const struct lb_pool *pool = server ? lb_env_pool(env, server->pool) : (const struct lb_pool *)0;
+
+	if (!server || !pool)
+		return 0;
+	d->pick = (struct lb_pick){.pool = server->pool,
+				   .scheduler = LB_POOL_TURN,
+				   .avoided = (uint16_t)lb_conn_server(d->flow.conn.word),
+				   .port_be = (uint16_t)lb_retry_port_be(&d->flow.conn),
+				   .now = d->now};
+	lb_failure_note(lb_env_state(env), d->pick.avoided, d->pick.port_be, d->now);
+	LB_NO_UNROLL
+	for (uint64_t i = 0; i <= LB_RESORT_STANDBY && d->pick.resort <= last_resort; i++) {
+		if (lb_pool_scan(env, &d->pick, lb_read_once(&pool->members), 0))
+			return 1;
+		d->pick.resort++;
+	}
+	d->pick.avoided = 0;
+	return 0;
+}
+
+/*
+ * For a refusal of d->flow's SYN. 1: the client is not to learn of it.
+ *
+ * Any other server is worth one try, because it may be back since it last failed. A backup is worth the wait for an ejection. After
+ * that try, only a server that has not just failed is, so that a client learns soon if all refuse.
+ */
+lb_cold int lb_retry_withholds(struct lb_env *env, struct lb_directed *d)
+{
+	uint32_t history, first;
+
+	if (!env || !d)
+		return 0;
+	history = lb_history_find(env, d);
+	if (!lb_retry_is_allowed(env, d->flow.conn.word, history)) {
+		lb_failure_note(lb_env_state(env), lb_conn_server(d->flow.conn.word), lb_retry_port_be(&d->flow.conn), d->now);
+		return 0;
+	}
+	first = history & LB_HISTORY_FIRST_SERVER;
+	if (first && first != lb_conn_server(d->flow.conn.word))
+		return lb_retry_find_other(env, d, LB_RESORT_WELL);
+	if (lb_conn_options(env, d->flow.conn.word) & LB_POOL_RESETS) /* only its check may end a writer's role */
+		return lb_retry_find_other(env, d, LB_RESORT_EJECTED);
+	return lb_retry_find_other(env, d, LB_RESORT_STANDBY);
+}
+
+/*
+ * Has the client repeated this SYN? A frame that XDP or DPDK leaves to tc comes twice too, but at once. Just after the turn of a
+ * tick it counts as one of the last tick, which its flow then keeps.
+ */
+lb_inline bool lb_retry_is_repeated(struct lb_env *env, struct lb_directed *d)
+{
+	(void)env;
+	if (lb_conn_idle(d->flow.conn.word, d->now) == 1 && lb_env_now_ns(env) % (1 << LB_TICK_SHIFT) < LB_HANDOFF_NS)
+		d->now--;
+	return lb_conn_idle(d->flow.conn.word, d->now) > 0;
+}
+
+enum lb_retry {
+	LB_RETRY_STAYS,
+	LB_RETRY_LEAVES, /* the SYN needs a new flow, like a first one */
+	LB_RETRY_MOVES,  /* the same as a retry, by d->pick */
+};
+
+/* A client with affinity, or one that waits for a backup, asks the same server again. */
+lb_inline int lb_retry_refused(struct lb_env *env, struct lb_directed *d, uint32_t history)
+{
+	if (lb_conn_idle(d->flow.conn.word, d->now) >= LB_TICKS_REFUSED || !lb_retry_is_allowed(env, d->flow.conn.word, history))
+		return LB_RETRY_LEAVES;
+	if (!lb_retry_find_other(env, d, LB_RESORT_STANDBY))
+		return LB_RETRY_LEAVES;
+	if (d->pick.resort == LB_RESORT_STANDBY)
+		d->pick.avoided = 0;
+	return LB_RETRY_MOVES;
+}
+
+/*
+ * Does a handshake leave a server that takes no new ones, whatever the retries? If the node has passed a SYN-ACK or would see none,
+ * the client's ACK may be on its way. Only a failed server or a SYN after a silence rule that out.
+ */
+lb_inline bool lb_retry_leaves(const struct lb_directed *d, uint32_t state, uint32_t history)
+{
+	const uint64_t word = d->flow.conn.word;
+	const int32_t idle = lb_conn_idle(word, d->now);
+
+	if (state == LB_SERVER_ACTIVE || (state == LB_SERVER_DRAIN && (word & LB_CONN_ANSWERED)))
+		return false;
+	if (state == LB_SERVER_DOWN || idle >= LB_TICKS_SETTLED)
+		return true;
+	if (word & LB_CONN_ANSWERED)
+		return false;
+	if (state == LB_SERVER_EJECTED) /* a retry may have come here as a last resort */
+		return !history || idle > 0;
+	return state == LB_SERVER_FAILED || (idle > 0 && !(word & LB_CONN_ONE_WAY));
+}
+
+/* For a client's SYN, in d->segment, that has found a half-open flow. Returns enum lb_retry, and leaves its history in *d. */
+lb_cold int lb_retry_judge(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_server *server =
+	    env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server *)0;
+	bool is_repeated;
+
+	if (!env || !d || !server)
+		return LB_RETRY_LEAVES;
+	d->history = lb_history_find(env, d);
+	if (d->flow.conn.word & LB_CONN_ABORTED)
+		return lb_retry_refused(env, d, d->history);
+	if (d->history & LB_HISTORY_HAS_DATA)
+		return LB_RETRY_STAYS;
+	is_repeated = lb_retry_is_repeated(env, d);
+	if (lb_retry_leaves(d, LB_ONCE(server->state), d->history)) {
+		const bool is_ignored =
+		    !(d->flow.conn.word & LB_CONN_ANSWERED) && lb_retry_is_allowed(env, d->flow.conn.word, d->history);
+
+		return is_ignored ? LB_RETRY_MOVES : LB_RETRY_LEAVES;
+	}
+	if (!is_repeated || (d->flow.conn.word & (LB_CONN_ANSWERED | LB_CONN_RESET)))
+		return LB_RETRY_STAYS;
+	if (!lb_retry_is_allowed(env, d->flow.conn.word, d->history))
+		return LB_RETRY_STAYS;
+	return lb_retry_find_other(env, d, LB_RESORT_ACTIVE) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
+}
+
+/* After LB_RETRY_MOVES, once this CPU has removed the client's entry. */
+lb_inline void lb_retry_count(struct lb_env *env, struct lb_directed *d)
+{
+	uint32_t history = d->history & (LB_HISTORY_FIRST_SERVER | LB_HISTORY_RETRIES);
+
+	if (!(history & LB_HISTORY_FIRST_SERVER))
+		history |= lb_conn_server(d->flow.conn.word);
+	d->pick.is_retry = true;
+	lb_env_count(env, LB_REASON_SERVER_RETRIED);
+	lb_outcome_server_retry(env, d->flow.conn.word);
+	lb_history_write(env, d, history + LB_HISTORY_RETRY);
+}
+#endif

@@ -1,0 +1,316 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+README.md's two examples, while real nginx is killed, restarted and silenced. With FL_LONG=1 there are 1,000 clients a second, their
+waits are held to the manual's bounds, and HAProxy is the control. tests/unit/lbtables/director/retry_test.c has the rare cases.
+"""
+import collections
+import contextlib
+import os
+import time
+import unittest
+
+from arrivals import Arrivals
+from dpdk_test import needs_dpdk
+from failover import METRICS, Balancers
+from premises import WAIT_S, Premises
+from support import connect, wait_for
+from lab import manual
+from lab.announced import announced
+from lab.machine import twin
+from lab.members import START_S, make_members
+from lab.servers import HTTP
+
+IS_LONG = bool(os.environ.get("FL_LONG"))
+RATE = 1000 if IS_LONG else 200
+LONGEST_WAIT_S, NOTICE_S, TAKEOVER_S = 3.5, 0.2, 1.5
+HAPROXY_PORT = 8080
+HAPROXY_CONF = """global
+    nbthread 1
+defaults
+    mode tcp
+    option redispatch 1
+    timeout connect 1s
+    timeout client 30s
+    timeout server 30s
+listen web
+    bind :{port}
+    server one {one}:80 check inter 2s
+    server two {two}:80 check inter 2s
+"""
+
+
+class FailingServers(Premises):
+    """A subclass says which example it runs."""
+    watch_loops = False
+    family, keys = staticmethod(str), {}
+
+    @classmethod
+    def example(cls, number):
+        mesh = manual.mesh_files("README.md")[number]
+        service = mesh["services"][0]
+        service.update(cls.keys)
+        for key in {"addresses", "sources"} & service.keys():
+            service[key] = [cls.family(address) for address in service[key]]
+        for backend in service["backends"]:
+            backend["address"] = cls.family(backend["address"])
+        if cls.family is twin and "addresses" not in service:
+            service["families"] = ["ipv6"]
+        cls.address, cls.port = service.get("addresses", [cls.family(cls.node.ip)])[0], service["ports"][0]["published"]
+        return mesh
+
+    def start(self, server):
+        server.start(echo=(), lines=(), listen="backlog=511" + (" proxy_protocol" if self.keys.get("proxy_protocol") else ""))
+
+    def setUp(self):
+        for server in self.farm.servers:
+            server.programs.stop()
+            self.start(server)
+        self.faults = []
+
+    def serving_node(self):
+        return self.node
+
+    def states(self):
+        return [row["state"] for _, row in sorted(self.rows(self.serving_node()).items())]
+
+    def wait_both_serve(self, arrivals):
+        wait_for(lambda: self.states() == ["active"] * 2, START_S, "both servers are in")
+        now = time.monotonic()
+        wait_for(lambda: arrivals.served_since(now) == {"one", "two"}, WAIT_S, "both servers answer")
+
+    @contextlib.contextmanager
+    def clients(self, address=None, port=None):
+        self.wait_served(self.address, port=self.port, within=START_S)
+        with Arrivals(self.client, address or self.address, port or self.port, RATE) as arrivals:
+            self.wait_both_serve(arrivals)
+            yield arrivals
+            self.wait_both_serve(arrivals)
+
+    @contextlib.contextmanager
+    def fault(self):
+        began = time.monotonic()
+        yield
+        self.faults.append((began, time.monotonic()))
+
+    def kill(self, server):
+        with self.fault():
+            server.programs.kill()
+
+    @contextlib.contextmanager
+    def filtered(self, server, rule):
+        with self.fault():
+            server.run(f"nft 'table inet test {{ chain input {{ type filter hook input priority 0; {rule}; }}; }}'")
+        try:
+            yield
+        finally:
+            server.run("nft delete table inet test")
+
+    def wait_out(self, *states):
+        wait_for(lambda: self.states()[0] in states, WAIT_S, f"the first server is {' or '.join(states)}")
+
+    def is_accepted_before_fault(self, arrival):
+        return arrival.connected and any(arrival.began <= struck and began <= arrival.ended for began, struck in self.faults)
+
+    def judge(self, arrivals, refuses=False, longest_s=LONGEST_WAIT_S):
+        failed = [each for each in arrivals.all if not each.is_served]
+        repeated = [each for each in arrivals.all if each.repeated_syn]
+        slowest_s = max(each.wait_s for each in arrivals.all)
+        after_s = [each.began - max((struck for began, struck in self.faults if began <= each.ended), default=0) for each in repeated]
+        print(f"{self.id()}: {len(arrivals.all)} clients, {len(failed)} failed, {len(repeated)} repeated a SYN, the last "
+              f"{max(after_s, default=0):.3f} s after a fault; the longest handshake took {slowest_s:.3f} s")
+        self.assertEqual(collections.Counter(each.result for each in failed if not self.is_accepted_before_fault(each)), {})
+        if IS_LONG:
+            self.assertLessEqual(slowest_s, longest_s)
+        if IS_LONG and refuses:
+            self.assertLessEqual(max(after_s, default=0), NOTICE_S)
+
+    def kill_and_restart(self, server, seconds):
+        self.kill(server)
+        time.sleep(seconds)
+        self.start(server)
+
+    def restart_all(self):
+        for server in self.farm.servers * 2:
+            self.kill_and_restart(server, 0.3)
+
+    def test_server_is_killed(self):
+        retries = Balancers.metric(self.serving_node(), "server_retries_total")
+        with self.clients() as arrivals:
+            self.kill(self.one)
+            self.wait_out("ejected", "failed")
+            if IS_LONG:
+                self.wait_out("failed")
+            self.start(self.one)
+        self.judge(arrivals, refuses=True)
+        self.assertGreater(Balancers.metric(self.serving_node(), "server_retries_total"), retries)
+
+    def test_server_is_silenced(self):
+        with self.clients() as arrivals, self.filtered(self.one, "meta l4proto tcp drop"):
+            self.wait_out("ejected", "failed")
+            if IS_LONG:
+                self.wait_out("failed")
+        self.judge(arrivals)
+
+    def test_all_restart_in_turn(self):
+        with self.clients() as arrivals:
+            self.restart_all()
+        self.judge(arrivals, refuses=True)
+
+
+class StaticTest(FailingServers, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.mesh = cls.example(0)
+        cls.node.start_daemon(cls.mesh, ("--metrics-addr", METRICS), START_S)
+
+    @contextlib.contextmanager
+    def changed(self, **keys):
+        self.node.reload({"services": [self.mesh["services"][0] | keys]}, WAIT_S)
+        try:
+            yield
+        finally:
+            self.node.reload(self.mesh, WAIT_S)
+
+    def test_firewall_rejects(self):
+        with self.clients() as arrivals, self.filtered(self.one, f"tcp dport {HTTP} tcp flags syn reject"):
+            self.wait_out("ejected", "failed")
+        self.judge(arrivals)
+
+    def test_all_refuse(self):
+        self.wait_served(self.address, port=self.port, within=START_S)
+        for server in self.farm.servers:
+            server.programs.kill()
+        began = time.monotonic()
+        for _ in range(20):
+            self.assertRaises(ConnectionRefusedError, connect, self.client, self.address, self.port)
+        if IS_LONG:
+            self.assertLess(time.monotonic() - began, 1)
+
+    def test_control_without_retries_fails(self):
+        with self.changed(retries=0, eject="off"), self.clients() as arrivals:
+            self.kill(self.one)
+            wait_for(lambda: sum(each.result == "Connection refused" for each in arrivals.all) > 10, WAIT_S, "clients are refused")
+            self.assertNotIn("ejected", self.states())
+            self.start(self.one)
+
+    def test_retries_need_no_ejection(self):
+        with self.changed(eject="off"), self.clients() as arrivals:
+            self.restart_all()
+        self.judge(arrivals)
+
+    def test_client_with_affinity_moves_only_after_an_ejection(self):
+        with self.changed(affinity="10m"):
+            self.wait_served(self.address, port=self.port, within=START_S)
+            wait_for(lambda: self.states() == ["active"] * 2, START_S, "both servers are in")
+            bound, = set(self.names(self.address, port=self.port))
+            getattr(self, bound).programs.kill()
+            other, = set(self.names(self.address, port=self.port))
+            self.assertNotEqual(other, bound)
+            self.start(getattr(self, bound))
+            wait_for(lambda: self.states() == ["active"] * 2, START_S, "both servers are in")
+            self.assertEqual(set(self.names(self.address, port=self.port)), {other})
+
+
+class StaticTcTest(StaticTest):
+    mode = "tc"
+
+
+@needs_dpdk
+class StaticDpdkTest(StaticTest):
+    mode = "dpdk"
+
+
+class StaticIpv6ProxyTest(StaticTest):
+    family, keys = staticmethod(twin), {"proxy_protocol": True}
+
+
+class ClusterTest(FailingServers, unittest.TestCase):
+    hosts = 3
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        make_members(cls.lab, cls.hosts, arguments=("--metrics-addr", METRICS))
+        for host in cls.lab.hosts:
+            host.daemon.start()
+        wait_for(lambda: all(host.daemon.is_ready() for host in cls.lab.hosts), START_S, "all nodes are ready")
+        cls.node.reload(cls.example(1))
+
+    def serving_node(self):
+        def holder():
+            return next((host for host in self.lab.hosts
+                         if host.daemon.running and announced(host).get(self.address, {}).get("state") == "holder"), None)
+        return wait_for(holder, START_S, "a node holds the address")
+
+    def test_server_admits_the_nodes_but_not_the_source(self):
+        match = f"{'ip6' if ':' in self.address else 'ip'} saddr {self.address}"
+        with self.clients() as arrivals, self.filtered(self.one, f"{match} meta l4proto tcp drop"):
+            self.wait_out("ejected")
+            ejected = time.monotonic()
+            time.sleep(3)  # several probes, and checks that pass
+            self.assertEqual(self.states()[0], "ejected")
+            self.assertEqual([each for each in arrivals.all if each.began > ejected and each.repeated_syn], [])
+        self.judge(arrivals)
+
+    def test_z_servers_restart_during_a_failover(self):
+        """It runs last, because its holder does not return."""
+        with self.clients() as arrivals:
+            holder = self.serving_node()
+            wait_for(lambda: Balancers.metric(holder, "failover_ready"), START_S, "a successor is ready")
+            self.kill(self.one)
+            with self.fault():
+                Balancers.cut_power(holder)
+            self.serving_node()
+            self.start(self.one)
+            self.restart_all()
+        self.judge(arrivals, longest_s=LONGEST_WAIT_S + TAKEOVER_S)
+
+
+class ClusterTcProxyTest(ClusterTest):
+    mode, keys = "tc", {"proxy_protocol": True}
+
+
+class ClusterIpv6Test(ClusterTest):
+    family = staticmethod(twin)
+
+
+@needs_dpdk
+class ClusterDpdkTest(ClusterTest):
+    mode = "dpdk"
+
+
+class HaproxyTest(FailingServers, unittest.TestCase):
+    """The control. It accepts each client itself, so only the failures compare."""
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.address, cls.port = cls.node.ip, HAPROXY_PORT
+        config = cls.node.folder / "haproxy.cfg"
+        config.write_text(HAPROXY_CONF.format(port=HAPROXY_PORT, one=cls.one.ip, two=cls.two.ip))
+        cls.node.popen(["haproxy", "-db", "-f", config])
+
+    def wait_both_serve(self, arrivals):
+        now = time.monotonic()
+        wait_for(lambda: arrivals.served_since(now) == {"one", "two"}, WAIT_S, "both servers answer")
+
+    def wait_out(self, *states):
+        time.sleep(3.5)
+
+    def judge(self, arrivals, **_):
+        failed = [each for each in arrivals.all if not each.is_served]
+        late = [each.ended - each.began for each in arrivals.all if each.is_served and each.ended - each.began > 0.5]
+        print(f"{self.id()}: {len(arrivals.all)} clients, {len(failed)} failed, {len(late)} waited over 0.5 s, "
+              f"the longest {max(late, default=0):.3f} s")
+        self.assertLess(len(failed), len(arrivals.all) / 100, "the lab itself loses clients")
+
+    def test_server_is_killed(self):
+        with self.clients() as arrivals:
+            self.kill_and_restart(self.one, 7)
+        self.judge(arrivals)
+
+
+if __name__ == "__main__":
+    unittest.main()
