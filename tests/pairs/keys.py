@@ -10,7 +10,7 @@ from .traffic import HEALTH
 
 STRICT_CHECK = {"type": "tcp", "send": HEALTH.decode(), "expect": "well", "interval": "2s", "timeout": "2s",
                 "retry_interval": "500ms", "fall": 3, "rise": 1}
-MILD_CHECK = {"type": "tcp", "interval": "3s", "fall": 100, "rise": 1}  # must not do the work of `eject`
+MILD_CHECK = {"type": "tcp", "interval": "3s", "fall": 100, "rise": 1}  # must not do the work of an ejection
 ALLOWED = [*map(str, network.CLIENTS.values()), "10.99.0.0/24", twin("10.99.0.0") + "/64"]
 
 
@@ -44,7 +44,7 @@ KEYS = {
     "affinity": Key(probes.clients_stay, "10m", "10m", backends="b", spans=True),
     "max_connections": Key(probes.b_is_limited, probes.LIMIT, 1000, spans=True),
     "rate": Key(probes.burst_is_cut, 2, 1000),
-    "eject": Key(probes.closed_backend_is_avoided, "on", "on"),
+    "eject": Key(probes.hung_backend_is_avoided, "on", "on"),
     "slow_start": Key(probes.new_backend_gets_little, None, "1s", backends="b"),
     "ring_size": Key(probes.only_one_serves, 1, 1031, awaits="any"),
     "return": Key(probes.replies_skip_the_entry, "dsr", "dsr"),
@@ -60,6 +60,7 @@ KEYS = {
     "on_down": Key(probes.sick_servers_connection_is_reset, "reset", "reset", spans=True),
     "hairpin": Key(probes.neighbour_is_seen, False, False),
     "proxy_protocol": Key(probes.header_names_the_client, True, True),
+    "retries": Key(probes.refusal_reaches_a_client, 0, 3),
     "timeouts": Key(probes.idle_connections_stop_counting, {"tcp": "3s"}, {"tcp": "1h", "udp": "10m"}, backends="b", spans=True),
     "constraints": Key(probes.excluded_node_does_not_forward, ["node.role==manager"], ["node.role==manager"], backends="b"),
     "port.published": Key(probes.range_answers),

@@ -156,9 +156,22 @@ async def one_flow_reaches_both(service):
     return await service.eventually(attempt)
 
 
-async def closed_backend_is_avoided(service):
-    service.backends["b"].stop_listening()
+async def hung_backend_is_avoided(service):
+    """A server that refuses is avoided without the key too."""
+    service.backends["b"].is_hung = True
+    await asyncio.gather(*(service.try_open() for _ in range(STREAK)))
     return await only_a_serves(service)
+
+
+async def refusal_reaches_a_client(service):
+    """Without retries, only the default ejection spares the later clients."""
+    service.backends["b"].stop_listening()
+    for _ in range(SAMPLE):
+        try:
+            await service.ask()
+        except ConnectionRefusedError:
+            return await only_a_serves(service)
+    return False
 
 
 async def sick_server_is_avoided(service):

@@ -19,7 +19,7 @@ DIRECT = "dr|ipip|gue"
 LISTED = "own-source|announced-source|floating-source"
 OF_SERVERS = "server.name|server.port|server.backup|server.forward|server.check|server.max_connections"
 FOR_UDP = "udp_one_reply|udp_no_reply|udp_per_datagram"
-FOR_SERVERS = f"forward|check|sources|gue_port|port_reuse|{FOR_UDP}|on_down|hairpin|proxy_protocol|timeouts"
+FOR_SERVERS = f"forward|check|sources|gue_port|port_reuse|{FOR_UDP}|on_down|hairpin|proxy_protocol|retries|timeouts"
 
 # The keys that a fact brings along.
 NEEDS = {
@@ -39,7 +39,7 @@ IMPOSSIBLE = ("library dpdk", "cluster namespaces", "static|library tasks", "dpd
 
 # The product must refuse these, and name a key of the pair.
 REFUSED = (
-    f"eject|proxy_protocol|port.target|server.port {DIRECT}",
+    f"eject|proxy_protocol|retries|port.target|server.port {DIRECT}",
     f"sources|port_reuse|udp_one_reply nat|{DIRECT}",
     f"hairpin fullnat|{DIRECT}",
     "gue_port fullnat|nat|dr|ipip",

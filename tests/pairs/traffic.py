@@ -82,11 +82,14 @@ class Flow:
 
 
 class Backend:
-    """One service's program in a server, a namespace or a task. A sick one fails its health check, and still serves."""
+    """
+    One service's program in a server, a namespace or a task. A sick one fails its health check, and still serves.
+    A hung one reads no new connection. It still accepts them, because a full backlog would make it ignore SYNs.
+    """
 
     def __init__(self, label, network):
         self.label, self.network = label, network
-        self.is_sick = False
+        self.is_sick = self.is_hung = False
         self.datagrams = set()  # all that it has got
         self._listeners = []
         self._received = {}  # by connection
@@ -128,7 +131,8 @@ class Backend:
             connection, peer = listener.accept()
             connection.setblocking(False)
             self._received[connection] = b""
-            self._loop.add_reader(connection, self._serve, connection, peer)
+            if not self.is_hung:
+                self._loop.add_reader(connection, self._serve, connection, peer)
 
     def _serve(self, connection, peer):
         with contextlib.suppress(OSError):
