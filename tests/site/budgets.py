@@ -9,6 +9,10 @@ TAKEOVER_S = 1.5
 LENIENT_TAKEOVER_S = 6  # where other tests compete with the daemons for the CPUs
 LATE_S = 0.9            # a lost SYN takes longer; two losses of another segment do not
 RETRY_S = 1.5           # enough to repeat one SYN
+HANDSHAKE_S = 3.5       # enough to repeat it twice
+AT_ONCE_S = 0.2         # in which a node ejects a server that refuses
+CHECK_S = 8             # in which the default check fails
+RESET_S = 2             # in which on_down resets the connections of a server that has left
 
 
 class Outage(enum.Enum):
@@ -37,4 +41,5 @@ LOSSY = Budget("lossy", f"delays until the repair; no connection breaks that was
                may_move=True, outage=Outage.UNTIL_REPAIRED, may_break_s=YOUNG_S)
 BLACKOUT = Budget("blackout", "no node has the flows, so all may break; the first node that boots serves",
                   may_move=True, outage=Outage.UNTIL_REPAIRED, may_break_s=math.inf)
+SERVER = Budget("server", f"only what that server has accepted fails or waits; no handshake takes over {HANDSHAKE_S} s")
 COMMAND = Budget("command", "after exit status 0 the change is in force at the node that serves")

@@ -56,11 +56,15 @@ class Unlisting(Change):
     """Applies a file that lacks the server."""
 
     def _take_out(self, at):
-        self._removal = Removal(self.server, time.monotonic())
+        self._removal = Removal(self.server, time.monotonic(), resets=self.site.plan.reset)
         self.site.history.removals.append(self._removal)
-        return self._apply(at, [address for address in self.site.server_addresses if address != self.address])
+        if not self._apply(at, [address for address in self.site.server_addresses if address != self.address]):
+            return False
+        self._removal.confirmed = time.monotonic()
+        return True
 
     def _put_back(self, at):
+        self._removal.revoked = min(self._removal.revoked, time.monotonic())
         if not self._apply(at, self.site.server_addresses):
             return False
         self.site.settle()  # a new server must pass its check first

@@ -5,13 +5,14 @@ Draws a history from a seed. An episode is a method of Episode, which ROWS lists
 No design survives these, so they are never drawn:
 - The holder dies while no standby has its flows.
 - A standby reaches the router, but hears nothing of the holder, not even through a third node.
+- All servers fail at once.
 """
 import itertools
 import random
 import time
 
-from . import changes, faults, members
-from .budgets import COMMAND, DEATH, LOSSY, ORDERLY, STANDBY
+from . import changes, faults, members, servers
+from .budgets import COMMAND, DEATH, LOSSY, ORDERLY, SERVER, STANDBY
 from .events import WATCH_S, event, overlap, strike, suffer
 
 PORTS = {"pair": ("4789/tcp", "4789/udp"), "cluster": ("4789/tcp", "4789/udp", "2377", "7946")}
@@ -25,6 +26,7 @@ NOTICE_S = 8  # after which a node knows of its handicap
 LENGTHS_S = ((0, 1), (1, 4), (4, 10), (10, 25))
 LONGEST_S = LENGTHS_S[-1][1]
 LOSSY_S_MAX = 12  # after a longer loss, TCP's own pauses outlast the client's patience
+RESTART_S_MAX = 1  # too short for a check to fail
 
 
 class Episode:
@@ -66,8 +68,11 @@ class Episode:
             return self._loss(self.site.holder, "all", percent=100)
         return self._one_of((*FATAL, faults.no_address), self.site.holder)
 
+    def _server(self):
+        return self.draw.randint(1, len(self.site.server_addresses))
+
     def _change(self):
-        return self.draw.choice(changes.WAYS)(self.site, self.draw.randint(1, len(self.site.server_addresses)))
+        return self.draw.choice(changes.WAYS)(self.site, self._server())
 
     def _suffer(self, name, budget, fault):
         suffer(self.site, name, budget, fault, self._seconds())
@@ -149,6 +154,24 @@ class Episode:
     def holder_steps_aside(self):
         self._suffer("the holder steps aside", ORDERLY, self._harmless_to_servers(self.site.holder))
 
+    # -- a server fails ----------------------------------------------------------------------------
+    def server_fails(self):
+        self._suffer("a server's program is out", SERVER, self._one_of((servers.killed, servers.restarted, servers.hung), self._server()))
+
+    def server_is_silent(self):
+        seconds = min(self._seconds(), LOSSY_S_MAX)
+        suffer(self.site, "a server is silent", SERVER, servers.silent(self.site, self._server()), seconds)
+        time.sleep(seconds)  # TCP's backoff must not reach into the next fault
+
+    def servers_restart(self):
+        with event(self.site, "all servers restart in turn", SERVER):
+            servers.restart_all(self.site, self.draw.uniform(0, RESTART_S_MAX))
+
+    def server_dies_with_holder(self):
+        with event(self.site, "a server is killed", SERVER), servers.killed(self.site, self._server()):
+            time.sleep(self.draw.choice((0, self._seconds())))
+            strike(self.site, "the holder is lost", DEATH, self._death(), self._seconds())
+
     # -- commands ----------------------------------------------------------------------------------
     def _undo(self, change):
         with event(self.site, "the server is put back", COMMAND):
@@ -189,6 +212,8 @@ ROWS = (
     {Episode.holder_dies: 4, Episode.holder_dies_with_one_heir: 2, Episode.holder_is_lossy: 2, Episode.holder_dies_beside_handicapped: 1},
     {Episode.server_changes: 2, Episode.server_changes_past_holder: 3, Episode.server_changes_past_standby: 1},
 )
+# It ends each round, where the node sees the servers' replies.
+ROW_OF_SERVERS = {Episode.server_fails: 3, Episode.server_is_silent: 2, Episode.servers_restart: 2, Episode.server_dies_with_holder: 1}
 ROWS_ON_NODES = (
     {Episode.standby_steps_aside: 1},
     {Episode.holder_steps_aside: 1},
@@ -202,8 +227,9 @@ NEED_CLUSTER = (Episode.standby_loses_peer, Episode.node_visits, Episode.holder_
 def play_episode(site, seed, number, longest_s=LONGEST_S):
     """Its draws depend on the seed, its number and the plan alone, so that it can be replayed without the earlier ones."""
     rows = ROWS_ON_NODES if site.plan.on_nodes else ROWS
-    round_number, place = divmod(number - 1, len(rows))
-    row = random.Random(f"round {seed} {round_number}").sample(rows, len(rows))[place]
+    last = [ROW_OF_SERVERS] if site.plan.forward == "fullnat" and not site.plan.on_nodes else []
+    round_number, place = divmod(number - 1, len(rows) + len(last))
+    row = (random.Random(f"round {seed} {round_number}").sample(rows, len(rows)) + last)[place]
     possible = [method for method in row if site.plan.layout == "cluster" or method not in NEED_CLUSTER]
     draw = random.Random(f"episode {seed} {number}")
     method, = draw.choices(possible, [row[each] for each in possible])

@@ -2,6 +2,7 @@
 """What happened in a run, as plain data for the judge. Times are seconds of time.monotonic(); servers count from 1."""
 import collections
 import dataclasses
+import enum
 import math
 
 from .budgets import Budget
@@ -19,6 +20,11 @@ class Connection:
     heard: float
     ended: float
     waits: list = dataclasses.field(default_factory=list)
+    connected: float = 0
+
+    @property
+    def is_udp(self):
+        return self.kind in ("udp", "call")
 
 
 @dataclasses.dataclass(eq=False)
@@ -43,10 +49,34 @@ class Promise:
 
 @dataclasses.dataclass
 class Removal:
-    """The server may be out of the file in this time, which moves its UDP flows (docs/changes.md)."""
+    """
+    The server may be out of the file in this time, which moves its UDP flows (docs/changes.md).
+    It surely is from `confirmed` to `revoked`. resets: the service has on_down: reset.
+    """
     server: int
     began: float
     ended: float = math.inf
+    confirmed: float = math.inf
+    revoked: float = math.inf
+    resets: bool = False
+
+
+class Symptom(enum.Enum):
+    """What a SYN meets. The kernel of a server that hangs still accepts."""
+    REFUSES = enum.auto()
+    IGNORES = enum.auto()
+    HANGS = enum.auto()
+
+
+@dataclasses.dataclass
+class Absence:
+    """A server fails, from a moment between `began` and `struck`. resets: the service has on_down: reset."""
+    server: int
+    symptom: Symptom
+    began: float
+    struck: float = math.inf
+    repaired: float = math.inf
+    resets: bool = False
 
 
 @dataclasses.dataclass
@@ -63,6 +93,7 @@ class History:
     events: list = dataclasses.field(default_factory=list)
     promises: list = dataclasses.field(default_factory=list)
     removals: list = dataclasses.field(default_factory=list)
+    absences: list = dataclasses.field(default_factory=list)
     moves: list = dataclasses.field(default_factory=list)
 
 
@@ -74,6 +105,6 @@ def parse_connections(text):
         if word == "wait":
             waits[number].append(tuple(map(float, fields)))
         else:
-            kind, port, result, server, *times = fields
-            connections.append(Connection(kind, int(port), result, int(server), *map(float, times), waits[number]))
+            kind, port, result, server, *times, connected = fields
+            connections.append(Connection(kind, int(port), result, int(server), *map(float, times), waits[number], float(connected)))
     return sorted(connections, key=lambda connection: connection.opened)

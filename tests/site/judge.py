@@ -3,13 +3,13 @@
 import dataclasses
 import math
 
-from .budgets import CALM, COMMAND, LATE_S, RETRY_S, TAKEOVER_S, Budget, Outage
+from .absences import Allowance
+from .budgets import AT_ONCE_S, CALM, COMMAND, LATE_S, RESET_S, RETRY_S, TAKEOVER_S, Budget, Outage
 from .history import Connection
 
 SAMPLE = 30     # so many new connections miss one of two servers once in a billion times
 HANDOVER_S = 1  # before and after a move, a packet may be ahead of its flow's copy
 BOUNCE_S = 0.3  # no handover follows another so soon
-UDP_KINDS = ("udp", "call")
 
 
 @dataclasses.dataclass
@@ -22,12 +22,17 @@ class Excess:
     connection: Connection | None = None
 
 
-class Stalls:
-    """The times in which a control connection waited, and so the machine itself was late."""
+def _meets_absence(control, since, until, absences):
+    return any(each.server == control.server and since <= each.repaired + AT_ONCE_S and each.began <= until for each in absences)
 
-    def __init__(self, controls):
+
+class Stalls:
+    """The times in which a control connection waited for a server that was well, and so the machine itself was late."""
+
+    def __init__(self, controls, absences=()):
         self.spans = []
-        for began, ended in sorted(wait for control in controls for wait in control.waits):
+        waits = [wait for control in controls for wait in control.waits if not _meets_absence(control, *wait, absences)]
+        for began, ended in sorted(waits):
             if self.spans and began <= self.spans[-1][1]:
                 self.spans[-1][1] = max(self.spans[-1][1], ended)
             else:
@@ -48,16 +53,19 @@ class Judge:
         self.takeover_s = takeover_s
         self.controls = [each for each in history.connections if each.kind == "control"]
         self.clients = [each for each in history.connections if each.kind != "control"]
-        self.stalls = Stalls(self.controls)
+        self.stalls = Stalls(self.controls, history.absences)
+        self.allowances = [Allowance(absence, self.stalls) for absence in history.absences]
         self.outages = [event for event in history.events if event.budget.outage is not Outage.NONE]
 
     def excesses(self):
-        found = [*self._failures(), *self._delays(), *self._moves(), *self._bounces(), *self._broken_promises()]
+        found = [*self._failures(), *self._delays(), *self._moves(), *self._bounces(), *self._broken_promises(), *self._survivors()]
         return sorted(found, key=lambda excess: excess.at)
 
     def is_sound(self):
         """False if the lab itself has failed, so that the run says nothing about the balancers."""
-        return bool(self.clients) and {control.result for control in self.controls} == {"ok"}
+        failed = [each for each in self.controls if each.result != "ok"]
+        are_explained = all(_meets_absence(each, each.heard or each.opened, each.ended, self.history.absences) for each in failed)
+        return bool(self.clients) and len(failed) < len(self.controls) and are_explained
 
     def _outage_end(self, event):
         if event.budget.outage is Outage.UNTIL_STRUCK:
@@ -93,13 +101,18 @@ class Judge:
             return False
         if any(self._left_with_server(connection, removal) for removal in self.history.removals):
             return True
+        if any(allowance.lets_fail(connection) for allowance in self.allowances):
+            return True
         return any(self._lost_in(connection, event) for event in self.outages)
 
-    @staticmethod
-    def _left_with_server(connection, removal):
-        if connection.kind not in UDP_KINDS or (connection.result, connection.server) != ("moved", removal.server):
+    def _left_with_server(self, connection, removal):
+        if connection.ended < removal.began or connection.heard > removal.ended:
             return False
-        return removal.began <= connection.ended and connection.heard <= removal.ended
+        if connection.is_udp:
+            return (connection.result, connection.server) == ("moved", removal.server)
+        if not removal.resets or connection.result != "reset" or connection.server not in (0, removal.server):
+            return False
+        return 0 < connection.connected <= min(self.stalls.after(removal.confirmed, AT_ONCE_S), removal.ended)
 
     def _is_young(self, connection, event):
         return event.began - event.budget.may_break_s <= connection.opened <= self._outage_end(event)
@@ -120,6 +133,8 @@ class Judge:
         if came <= self.stalls.after(due, LATE_S):
             return True
         if came <= self.stalls.after(due, RETRY_S) and self._is_at_handover(due):
+            return True
+        if any(allowance.lets_wait(connection, due, came) for allowance in self.allowances):
             return True
         return any(self._delayed_by(connection, due, came, event) for event in self.outages)
 
@@ -179,9 +194,21 @@ class Judge:
             return [self._excess(f"server{promise.server} stayed unused", promise.began, promise.began)]
         return []
 
+    def _survivors(self):
+        """on_down: reset must end a removed server's connections, also the idle ones. In an outage a reset may be lost."""
+        for removal in self.history.removals:
+            deadline = self.stalls.after(removal.confirmed, RESET_S)
+            has_outage = any(event.began <= deadline and removal.began <= event.ended for event in self.outages)
+            if not removal.resets or deadline >= removal.revoked or has_outage:
+                continue
+            for each in self.clients:
+                if each.server == removal.server and not each.is_udp and each.answered <= deadline < each.ended:
+                    yield dataclasses.replace(self._excess(f"stayed with server{each.server}", deadline, deadline, each), budget=COMMAND)
+
     # -- figures -----------------------------------------------------------------------------------
     def gap_s(self, event):
-        """For how long after the fault new connections failed or were late."""
-        harmed = [each.opened for each in self.clients
+        """For how long after the fault new connections failed or were late. Where servers fail, UDP flows do so anyway."""
+        counted = [each for each in self.clients if not (each.is_udp and self.allowances)]
+        harmed = [each.opened for each in counted
                   if event.began <= each.opened <= event.ended and (each.answered or math.inf) > self.stalls.after(each.opened, LATE_S)]
         return max(0, max(harmed, default=0) - event.struck)

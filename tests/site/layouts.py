@@ -16,7 +16,7 @@ from lab.servers import Farm
 
 from .history import History
 from .node import ARGUMENTS, Node
-from .observers import start_server
+from .observers import ServerProgram
 
 SETTLE_S = 45
 LOOK_S = 0.3
@@ -38,11 +38,12 @@ class Site:
         lab.uplink_arguments = ("--uplink-mode", plan.hook)
         self.nodes = [self.make_node(host) for host in lab.hosts]
         self.farm = Farm(lab)
+        self.programs = []
         for number, address in enumerate(self.server_addresses, 1):
             server = self.farm.add(f"server{number}", plan.server_place)
-            start_server(lab.host(number) if plan.on_nodes else server, address, number)
+            self.programs.append(ServerProgram(lab.host(number) if plan.on_nodes else server, address, number))
             if plan.forward == "dr" and not plan.on_nodes:
-                start_server(server.prepare("dr", vip=self.address), self.address, number)
+                ServerProgram(server.prepare("dr", vip=self.address), self.address, number)
 
     def _read_mesh(self):
         mesh = next(mesh for mesh in manual.mesh_files(self.page) if "announce" in mesh["services"][0])

@@ -73,4 +73,6 @@ class Node:
 
     def finds_servers_up(self):
         rows = json.loads(self.command("backends", "--json").stdout or "[]")
+        if any(row["state"] == "ejected" for row in rows):
+            return False
         return {row["health"]["state"] for row in rows if row["state"] != "removed" and row["health"]} == {"up"}

@@ -15,11 +15,24 @@ START_S = 20
 END_S = 90  # more than the client's patience
 
 
-def start_server(machine, address, number):
-    # A namespace inherits the machine's choice. BBR can take a lossy spell for a policer, and then paces a download for a minute.
-    machine.run("sysctl -qw net.ipv4.tcp_congestion_control=reno")
-    machine.popen([BUILD / "tests/site-server", address, number])
-    wait_for(lambda: address in machine.output("ss -Hltn"), START_S, f"{machine.name} listens")
+class ServerProgram:
+    """It runs from the beginning."""
+
+    def __init__(self, machine, address, number):
+        self._machine = machine
+        self._address = address
+        self._number = number
+        # A namespace inherits the machine's choice. BBR can take a lossy spell for a policer, and then paces a download for a minute.
+        machine.run("sysctl -qw net.ipv4.tcp_congestion_control=reno")
+        self.start()
+
+    def start(self):
+        self.process = self._machine.popen([BUILD / "tests/site-server", self._address, self._number])
+        wait_for(lambda: self._address in self._machine.output("ss -Hltn"), START_S, f"{self._machine.name} listens")
+
+    def stop(self, ending):
+        self.process.send_signal(ending)
+        self.process.wait(START_S)
 
 
 class Traffic:

@@ -34,6 +34,9 @@ def _figures(judge):
     yield f"connections: {_tally(each.kind for each in judge.clients)}"
     yield f"results: {_tally(each.result for each in judge.clients)}"
     yield f"the control connections stalled for {sum(stalls):.2f} s, at most {max(stalls, default=0):.2f} s at once"
+    if judge.history.absences:
+        handshakes = [each.connected - each.opened for each in judge.clients if each.connected]
+        yield f"the longest handshake took {max(handshakes, default=0):.2f} s"
     for event in judge.outages:
         yield f"{event.name}: new connections failed or were late for {judge.gap_s(event):.2f} s"
 
@@ -60,6 +63,8 @@ def _group(excesses, origin):
 def _connection(excess, origin):
     connection = excess.connection
     parts = [f"{connection.kind} from port {connection.port}", f"opened at {connection.opened - origin:.2f}"]
+    if connection.connected and not connection.is_udp:
+        parts.append(f"connected at {connection.connected - origin:.2f}")
     parts += [f"waited {came - due:.2f} s from {due - origin:.2f}" for due, came in connection.waits if due == excess.at]
     if connection.heard:
         parts.append(f"last heard server{connection.server} at {connection.heard - origin:.2f}")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""Fixed histories, each for one known way in which a failover can do harm. `tests/site/run --list` prints them."""
+"""Fixed histories, each for one known way in which a failover or a server can do harm. `tests/site/run --list` prints them."""
 import dataclasses
 import signal
 import time
@@ -8,8 +8,8 @@ from collections.abc import Callable
 from lab import wait_for
 from lab.tools import BUILD
 
-from . import changes, faults, members, names
-from .budgets import BLACKOUT, COMMAND, DEATH, LOSSY, ORDERLY, STANDBY
+from . import changes, faults, members, names, servers
+from .budgets import BLACKOUT, COMMAND, DEATH, LOSSY, ORDERLY, SERVER, STANDBY
 from .events import WATCH_S, event, strike, suffer
 from .plan import LAYOUTS
 
@@ -396,9 +396,53 @@ def name_server_silent(site):
 
 @scene(reset=True)
 def server_returns(site):
-    """With on_down: reset, a healthy server leaves the file and returns, while it has connections."""
-    for server in (1, 2) * 4:  # only a packet that comes before the first check is at risk
+    """With on_down: reset, a healthy server is drained, which resets nothing. Then each leaves the file, and returns."""
+    _change_and_undo(site, changes.Drain(site, 1))
+    for server in (1, 2):
         _change_and_undo(site, changes.Unlisting(site, server))
+
+
+@scene()
+def server_killed(site):
+    """A server's program is killed. It is back before its check fails, and the other one's after that."""
+    for number, seconds in ((1, 2), (2, LONG_S)):
+        suffer(site, "a server is killed", SERVER, servers.killed(site, number), seconds)
+
+
+@scene()
+def server_silent(site):
+    """A server loses all frames. It is back before its check fails, and the other one after that."""
+    for number, seconds in ((1, 2), (2, 3 * BRIEF_S)):
+        suffer(site, "a server is silent", SERVER, servers.silent(site, number), seconds)
+
+
+@scene(reset=True)
+def server_silent_reset(site):
+    """The same with on_down: reset."""
+    server_silent(site)
+
+
+@scene()
+def server_hung(site):
+    """A server's program hangs, and its kernel accepts."""
+    suffer(site, "a server hangs", SERVER, servers.hung(site, 1), 2 * BRIEF_S)
+
+
+@scene()
+def servers_restart(site):
+    """One server restarts. Then all do in turn without a drain, each while the one before it may still be ejected."""
+    suffer(site, "a server restarts", SERVER, servers.restarted(site, 1), 0)
+    for seconds in (0, 0.3, 1):
+        with event(site, "all servers restart in turn", SERVER):
+            servers.restart_all(site, seconds)
+
+
+@scene()
+def server_killed_at_failover(site):
+    """A server is killed as the holder stops, and as the next one loses power. The successor has not seen the server fail."""
+    for number, budget, fault in ((1, ORDERLY, faults.stopped), (2, DEATH, faults.no_power)):
+        with event(site, "a server is killed", SERVER), servers.killed(site, number):
+            strike(site, f"the holder: {fault.__name__}", budget, fault(site, site.holder), BRIEF_S)
 
 
 @scene()

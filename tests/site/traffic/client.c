@@ -2,11 +2,15 @@
 /*
  * site-client ADDRESS SERVER...: keeps opening connections of all kinds to ADDRESS, and checks each record that arrives.
  * A control connection goes straight to each SERVER. It shares this process, so it suffers every stall that the others do.
+ * If it ends early, another replaces it.
  *
  * A connection ends with a last request, which must be answered. All do so when the standard input closes. The output:
  *
- *   wait ID FROM TO                                             an answer that was due at FROM came at TO
- *   end ID KIND PORT RESULT SERVER OPENED ANSWERED HEARD ENDED  HEARD: the last good record; 0 stands for never
+ *   wait ID FROM TO
+ *   end ID KIND PORT RESULT SERVER OPENED ANSWERED HEARD ENDED CONNECTED
+ *
+ * An answer that was due at FROM came at TO. HEARD is the time of the last good record, and CONNECTED that of the handshake's
+ * success. 0 stands for never.
  */
 #include <errno.h>
 #include <netinet/in.h>
@@ -23,7 +27,7 @@
 #define OPENING_PATIENCE_S 5.0
 #define PATIENCE_S         40.0 /* TCP's seventh retransmission comes after 26 s */
 
-enum { LIFELONG_PER_KIND = 4, FIRST_UDP_PORT = 10000 };
+enum { LIFELONG_PER_KIND = 4, FIRST_UDP_PORT = 10000, SERVERS_MAX = 8 };
 
 static const struct {
 	const char *name;
@@ -39,7 +43,7 @@ static const struct {
     [KIND_UDP] = {"udp", .opens_every_s = 0.9, .asks_every_s = PERIOD_S, .is_udp = true},
     /* Each move of the address meets one of these before its copy. */
     [KIND_CALL] = {"call", .opens_every_s = 0.05, .asks_every_s = 0.01, .lifetime_s = 0.25, .is_udp = true},
-    [KIND_CONTROL] = {"control", .asks_every_s = 0.02},
+    [KIND_CONTROL] = {"control", .opens_every_s = 0.1, .asks_every_s = 0.02},
 };
 
 /* The connections of a kind take these in turn. */
@@ -48,18 +52,23 @@ static const double lifetimes_s[] = {20, 1, 60, 6};
 struct connection {
 	int fd; /* 0: the slot is free */
 	uint16_t port;
-	bool is_connected;
 	struct record request, first_answer, partial;
 	size_t partial_bytes;
 	uint32_t next_number;
-	double opened, answered, heard;
+	double opened, connected, answered, heard;
 	double awaited; /* when the next record is due; 0 if none is */
 	double ask_at, close_at;
+};
+
+struct control {
+	const struct addrinfo *server;
+	bool is_open;
 };
 
 struct client {
 	int epoll;
 	const struct addrinfo *service;
+	struct control controls[SERVERS_MAX + 1]; /* by the server's number */
 	bool is_ending;
 	uint32_t next_id, open_count, udp_ports_taken;
 	uint32_t opened[KIND_COUNT];
@@ -76,9 +85,11 @@ static void watch(const struct client *client, int operation, int fd, uint32_t e
 
 static void finish(struct client *client, struct connection *connection, const char *result)
 {
-	printf("end %u %s %u %s %u %.4f %.4f %.4f %.4f\n", connection->request.connection, kinds[connection->request.kind].name,
-	       connection->port, result, connection->first_answer.server, connection->opened, connection->answered,
-	       connection->heard, now_s());
+	printf("end %u %s %u %s %u %.4f %.4f %.4f %.4f %.4f\n", connection->request.connection,
+	       kinds[connection->request.kind].name, connection->port, result, connection->first_answer.server, connection->opened,
+	       connection->answered, connection->heard, now_s(), connection->connected);
+	if (connection->request.kind == KIND_CONTROL)
+		client->controls[connection->first_answer.server].is_open = false;
 	close(connection->fd);
 	connection->fd = 0;
 	client->open_count--;
@@ -116,7 +127,7 @@ static uint16_t take_udp_port(struct client *client)
 	}
 }
 
-static void begin(struct client *client, enum kind kind, const struct addrinfo *to, double lifetime_s)
+static struct connection *begin(struct client *client, enum kind kind, const struct addrinfo *to, double lifetime_s)
 {
 	const int type = kinds[kind].is_udp ? SOCK_DGRAM : SOCK_STREAM;
 	const int fd = must(socket(to->ai_family, type | SOCK_NONBLOCK, 0), "socket");
@@ -144,6 +155,7 @@ static void begin(struct client *client, enum kind kind, const struct addrinfo *
 	client->opened[kind]++;
 	client->open_count++;
 	watch(client, EPOLL_CTL_ADD, fd, EPOLLOUT);
+	return &client->by_fd[fd];
 }
 
 /* due: when the request should have left. A stall of this process thus counts as a wait. */
@@ -225,7 +237,7 @@ static void receive(struct client *client, struct connection *connection)
 
 static bool wants_to_ask(const struct connection *connection, double now)
 {
-	if (!connection->is_connected || now < connection->ask_at)
+	if (connection->connected == 0 || now < connection->ask_at)
 		return false;
 	if (kinds[connection->request.kind].is_udp)
 		return true;
@@ -267,6 +279,38 @@ static void open_due(struct client *client, double now)
 	}
 }
 
+static void open_controls(struct client *client, double now)
+{
+	if (now < client->open_at[KIND_CONTROL])
+		return;
+	client->open_at[KIND_CONTROL] = now + kinds[KIND_CONTROL].opens_every_s;
+	for (uint8_t number = 1; number <= SERVERS_MAX; number++) {
+		struct control *control = &client->controls[number];
+
+		if (!control->server || control->is_open)
+			continue;
+		begin(client, KIND_CONTROL, control->server, LIFE_S)->first_answer.server = number;
+		control->is_open = true;
+	}
+}
+
+/* The kernel reports a reset during the handshake as a refusal, so any other reset has come after it. */
+static void end_handshake(struct client *client, struct connection *connection)
+{
+	int error;
+	socklen_t length = sizeof(error);
+
+	must(getsockopt(connection->fd, SOL_SOCKET, SO_ERROR, &error, &length), "getsockopt");
+	if (!error || error == ECONNRESET || error == EPIPE)
+		connection->connected = now_s();
+	if (error) {
+		finish(client, connection, result_of_error(error));
+		return;
+	}
+	watch(client, EPOLL_CTL_MOD, connection->fd, EPOLLIN);
+	ask(client, connection, connection->opened);
+}
+
 static void handle(struct client *client, int fd)
 {
 	struct connection *connection = &client->by_fd[fd];
@@ -274,12 +318,10 @@ static void handle(struct client *client, int fd)
 	if (fd == STDIN_FILENO) {
 		client->is_ending = true;
 		watch(client, EPOLL_CTL_DEL, fd, 0);
-	} else if (connection->is_connected) {
+	} else if (connection->connected > 0) {
 		receive(client, connection);
 	} else {
-		connection->is_connected = true;
-		watch(client, EPOLL_CTL_MOD, fd, EPOLLIN);
-		ask(client, connection, connection->opened);
+		end_handshake(client, connection);
 	}
 }
 
@@ -294,15 +336,17 @@ static void turn(struct client *client)
 	for (int fd = 0; fd < OPEN_MAX; fd++)
 		if (client->by_fd[fd].fd)
 			tick(client, &client->by_fd[fd], now);
-	if (!client->is_ending)
-		open_due(client, now);
+	if (client->is_ending)
+		return;
+	open_controls(client, now);
+	open_due(client, now);
 }
 
 int main(int argc, char **argv)
 {
 	static struct client client;
 
-	if (argc < 3)
+	if (argc < 3 || argc > 2 + SERVERS_MAX)
 		errx(2, "usage: site-client ADDRESS SERVER...");
 	alarm(LIFE_S);
 	setlinebuf(stdout);
@@ -310,7 +354,8 @@ int main(int argc, char **argv)
 	client.epoll = must(epoll_create1(0), "epoll_create1");
 	watch(&client, EPOLL_CTL_ADD, STDIN_FILENO, EPOLLIN);
 	for (int i = 2; i < argc; i++)
-		begin(&client, KIND_CONTROL, endpoint_parse(argv[i]), LIFE_S);
+		client.controls[i - 1].server = endpoint_parse(argv[i]);
+	open_controls(&client, now_s());
 	for (enum kind kind = KIND_IDLE; kind < KIND_CALL; kind++)
 		for (int i = 0; i < LIFELONG_PER_KIND; i++)
 			begin(&client, kind, client.service, LIFE_S);

@@ -35,7 +35,9 @@ static void watch(const struct server *server, int fd)
 static int open_port(const struct server *server, const struct addrinfo *at, int type)
 {
 	const int fd = must(socket(at->ai_family, type | SOCK_NONBLOCK, 0), "socket");
+	const int on = 1;
 
+	must(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)), "setsockopt"); /* for a restart */
 	must(bind(fd, at->ai_addr, at->ai_addrlen), "bind");
 	watch(server, fd);
 	return fd;

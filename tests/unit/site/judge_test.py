@@ -4,17 +4,18 @@
 import pathlib
 import sys
 import unittest
+from dataclasses import replace
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3]))
 from tests.site import report  # noqa: E402
-from tests.site.budgets import BLACKOUT, CALM, COMMAND, DEATH, LENIENT_TAKEOVER_S, LOSSY, ORDERLY, STANDBY  # noqa: E402
-from tests.site.history import Connection, Event, History, Move, Promise, Removal, parse_connections  # noqa: E402
+from tests.site.budgets import BLACKOUT, CALM, COMMAND, DEATH, LENIENT_TAKEOVER_S, LOSSY, ORDERLY, SERVER, STANDBY  # noqa: E402
+from tests.site.history import Absence, Connection, Event, History, Move, Promise, Removal, Symptom, parse_connections  # noqa: E402
 from tests.site.judge import SAMPLE, Judge, Stalls  # noqa: E402
 
 
 def served(opened, after=0.001, server=1):
     came = opened + after
-    return Connection("short", 1024, "ok", server, opened, came, came, came, [(opened, came)])
+    return Connection("short", 1024, "ok", server, opened, came, came, came, [(opened, came)], connected=came)
 
 
 def refused(opened):
@@ -22,11 +23,15 @@ def refused(opened):
 
 
 def broken(opened, heard=99.9, ended=103, kind="chat", result="reset"):
-    return Connection(kind, 1024, result, 1, opened, opened, heard, ended)
+    return Connection(kind, 1024, result, 1, opened, opened, heard, ended, connected=opened)
+
+
+def unanswered(opened, result, connected=0, kind="short"):
+    return Connection(kind, 1024, result, 0, opened, 0, 0, opened + (5 if result == "timeout" else 0.1), connected=connected)
 
 
 def waiting(*waits, kind="chat"):
-    return Connection(kind, 1024, "ok", 1, 1, 1, 200, 200, list(waits))
+    return Connection(kind, 1024, "ok", 1, 1, 1, 200, 200, list(waits), connected=1)
 
 
 def stall(*waits):
@@ -123,6 +128,63 @@ class OutageTest(unittest.TestCase):
         self.assertEqual(judge.gap_s(judge.outages[0]), 0.5)
 
 
+class ServerTest(unittest.TestCase):
+    @staticmethod
+    def harms(symptom, *connections, resets=False):
+        return harms(SERVER, *connections, absences=[Absence(1, symptom, 100, 100, 110, resets)])
+
+    def test_nothing_fails_that_the_server_has_not_accepted(self):
+        for symptom in Symptom:
+            for result in ("refused", "unreachable", "timeout"):
+                self.assertEqual(self.harms(symptom, unanswered(100.01, result)), ["did not open"])
+
+    def test_other_server_is_untouched(self):
+        for symptom in Symptom:
+            others = [broken(1), broken(1, kind="udp", result="moved"), waiting((104, 105))]
+            self.assertEqual(self.harms(symptom, *(replace(each, server=2) for each in others), resets=True), ["broke", "broke", "waited"])
+
+    def test_dead_server_takes_its_connections_along(self):
+        self.assertEqual(self.harms(Symptom.REFUSES, broken(1), unanswered(99.99, "reset", connected=100)), [])
+        self.assertEqual(self.harms(Symptom.REFUSES, broken(1, heard=98, ended=99), broken(1, result="hung")), ["broke"] * 2)
+        self.assertEqual(self.harms(Symptom.REFUSES, broken(110.1, heard=110.1, ended=111)), ["broke"])
+        self.assertEqual(self.harms(Symptom.REFUSES, unanswered(101, "reset", connected=101)), ["did not open"])
+
+    def test_refusal_delays_only_the_first_clients(self):
+        self.assertEqual(self.harms(Symptom.REFUSES, served(100.1, after=1, server=2)), [])
+        self.assertEqual(self.harms(Symptom.REFUSES, served(100.3, after=1, server=2)), ["waited"])
+
+    def test_handshake_leaves_a_silent_server_in_time(self):
+        self.assertEqual(self.harms(Symptom.IGNORES, served(105, after=3.4, server=2)), [])
+        for late in (served(105, after=3.6, server=2), served(106, after=4.1), served(112, after=1)):
+            self.assertEqual(self.harms(Symptom.IGNORES, late), ["waited"])
+
+    def test_silence_resets_only_with_on_down(self):
+        self.assertEqual(self.harms(Symptom.IGNORES, waiting((100, 113))), [])
+        self.assertEqual(self.harms(Symptom.IGNORES, broken(1)), ["broke"])
+        self.assertEqual(self.harms(Symptom.IGNORES, broken(1), resets=True), [])
+
+    def test_hung_server_accepts_at_once_and_answers_later(self):
+        accepted = replace(served(107, after=3), connected=107)
+        self.assertEqual(self.harms(Symptom.HANGS, accepted, unanswered(101, "timeout", connected=101), waiting((100, 110))), [])
+        self.assertEqual(self.harms(Symptom.HANGS, served(109, after=1), waiting((100, 112))), ["waited"] * 2)
+        self.assertEqual(self.harms(Symptom.HANGS, broken(1), resets=True), ["broke"])
+
+    def test_udp_flows_fail_until_the_check_does(self):
+        self.assertEqual(self.harms(Symptom.REFUSES, unanswered(107, "refused", 107, "call"), broken(1, kind="udp", result="moved")), [])
+        self.assertEqual(self.harms(Symptom.REFUSES, unanswered(109, "refused", 109, "call")), ["did not open"])
+
+    def test_failing_servers_control_excuses_nothing(self):
+        late = served(101, after=1.2, server=2)
+        self.assertEqual(self.harms(Symptom.HANGS, late, stall((100, 110))), ["waited"])
+        self.assertEqual(self.harms(Symptom.HANGS, late, replace(stall((101, 102)), server=2)), [])
+
+    def test_only_that_control_may_fail(self):
+        control = broken(1, kind="control")
+        for failed, is_sound in ((control, True), (replace(control, server=2), False), (replace(control, heard=111, ended=112), False)):
+            run = History([served(1), stall(), failed], absences=[Absence(1, Symptom.REFUSES, 100, 100, 110)])
+            self.assertEqual(Judge(run).is_sound(), is_sound)
+
+
 class StallTest(unittest.TestCase):
     def test_stall_of_two_controls_counts_once(self):
         stalls = Stalls([stall((1, 3), (4.5, 5)), stall((2, 4), (9, 10))])
@@ -164,6 +226,18 @@ class CommandTest(unittest.TestCase):
         self.assertEqual(harms(COMMAND, flow, removals=[Removal(2, 100), Removal(1, 50, 60), Removal(1, 104)]), ["broke"])
         self.assertEqual(harms(COMMAND, broken(1), removals=[Removal(1, 100)]), ["broke"])
 
+    def test_on_down_resets_exactly_a_removed_servers_connections(self):
+        removals = [Removal(1, 100, 110, confirmed=101.5, revoked=105, resets=True)]
+        self.assertEqual(harms(COMMAND, broken(1), replace(waiting(), server=2), served(106), removals=removals), [])
+        for other in (replace(broken(1), server=2), broken(1, result="closed"), broken(106, heard=107, ended=108)):
+            self.assertEqual(harms(COMMAND, other, removals=removals), ["broke"])
+        for survivor in (waiting(), broken(1, ended=104)):
+            self.assertEqual(harms(COMMAND, survivor, removals=removals), ["stayed with server1"])
+
+    def test_failed_or_brief_removal_need_not_reset(self):
+        for removal in (Removal(1, 100, resets=True), Removal(1, 100, confirmed=101, revoked=102, resets=True)):
+            self.assertEqual(harms(COMMAND, waiting(), removals=[removal]), [])
+
 
 class ReportTest(unittest.TestCase):
     def test_harm_between_events(self):
@@ -177,7 +251,7 @@ class ReportTest(unittest.TestCase):
         self.assertEqual((excess.budget, len(excess.suspects)), (DEATH, 2))
 
     def test_names_the_budget_the_event_the_connection_and_the_holder(self):
-        connections = parse_connections("wait 7 100.5 102\nend 7 chat 4242 reset 2 95 95.1 102 103\n")
+        connections = parse_connections("wait 7 100.5 102\nend 7 chat 4242 reset 2 95 95.1 102 103 95.05\n")
         text = "\n".join(report.lines(Judge(history(STANDBY, *connections, moves=[move(101)])), origin=90))
         for part in ('budget "standby"', "after #1 fault", "chat from port 4242", "waited 1.50 s", "reset at 13.00", "to host2: router at 11.00"):
             self.assertIn(part, text)
