@@ -124,12 +124,6 @@ lb_global int fl_hairpin_request(struct __sk_buff *skb)
 	return lb_hairpin_request(&env, config, &p, slot, &s->d) ? LB_HAIRPIN_TAKE : LB_HAIRPIN_LEAVE;
 }
 
-/* The reply of a server on the node itself gets its frontend's address first. */
-static __always_inline int fl_hairpin_local_server(struct __sk_buff *skb)
-{
-	return fl_translate_local(skb, LB_ETH_LEN, false);
-}
-
 static __always_inline int fl_hairpin_deliver(struct __sk_buff *skb)
 {
 	const struct fl_directed *s = FL_CPU(directed);
@@ -160,6 +154,13 @@ static __always_inline bool fl_has_published_port(const struct lb_frame *frame)
 		lb_port_word(&env, lb_port_index(lb_load16(frame->data + LB_AT_L4 + LB_L4_DPORT), false)));
 }
 
+/* A server on the node answers from a port of its own. */
+static __always_inline bool fl_may_be_for_slot(const struct lb_frame *frame)
+{
+	return fl_directs && frame->data + LB_AT_L4 + 4 <= frame->end &&
+	       (uint32_t)lb_swap16(lb_load16(frame->data + LB_AT_L4 + LB_L4_DPORT)) - LB_HAIRPIN_PORT_FIRST < LB_HAIRPIN_SLOTS;
+}
+
 SEC("tc")
 int fl_loopback(struct __sk_buff *skb)
 {
@@ -172,15 +173,16 @@ int fl_loopback(struct __sk_buff *skb)
 		return TC_ACT_UNSPEC;
 	daddr_be = lb_load32(frame.data + LB_AT_IP + LB_IP_DADDR);
 	/* A packet that is left for a stand-in would be routed here again. */
-	if (frame.data[LB_AT_IP + LB_IP_PROTO] == LB_PROTO_TCP && !fl_has_published_port(&frame))
+	if (frame.data[LB_AT_IP + LB_IP_PROTO] == LB_PROTO_TCP && !fl_has_published_port(&frame) && !fl_may_be_for_slot(&frame))
 		return lb_is_stand_in(daddr_be) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	config = FL_LOOKUP(fl_config, 0);
 	if (!config || lb_is_stand_in(lb_load32(frame.data + LB_AT_IP + LB_IP_SADDR)))
 		return lb_is_stand_in(daddr_be) ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	fl_skb_frame(skb, &frame);
 	if (daddr_be == config->tunnel_be) {
-		if (fl_directs && frame.data + LB_AT_L4 <= frame.end && frame.data[LB_AT_IP + LB_IP_PROTO] != LB_PROTO_TCP)
-			fl_hairpin_local_server(skb);
+		/* The reply of a server on the node itself gets its frontend's address first. */
+		if (fl_directs && fl_translate_local(skb, LB_ETH_LEN, false) == TC_ACT_STOLEN)
+			return TC_ACT_STOLEN;
 		if (fl_hairpin_is_reply(skb, 0))
 			return fl_hairpin_deliver(skb);
 	}

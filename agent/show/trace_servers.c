@@ -11,6 +11,22 @@
 
 enum { SERVERS_LISTED_MAX = 16 };
 
+static void say_retries(const struct show *s, uint32_t pool)
+{
+	const struct server_pool *p = &s->servers.pools[pool];
+	const uint32_t retries = lb_pool_retries(&s->tables->director.pools[pool]);
+	bool sees_replies = false;
+
+	for (uint32_t i = 0; i < p->count; i++)
+		sees_replies |= s->servers.rows[p->first + i].entry.forward < LB_FORWARD_DR;
+	if (!p->tcp || !sees_replies)
+		return;
+	if (retries)
+		printf("  retries: up to %u, if a server refuses or ignores the SYN\n", retries);
+	else
+		puts("  retries: off");
+}
+
 void trace_servers_say(const struct show *s, uint32_t pool)
 {
 	const struct server_pool *p = &s->servers.pools[pool];
@@ -25,6 +41,7 @@ void trace_servers_say(const struct show *s, uint32_t pool)
 	}
 	if (p->count > SERVERS_LISTED_MAX)
 		printf("  and %u more servers: see fairlead backends\n", p->count - SERVERS_LISTED_MAX);
+	say_retries(s, pool);
 }
 
 static void say_route(const struct server_row *row)
@@ -143,6 +160,8 @@ void trace_servers_say_verdict(const struct show *s, const struct dry_run *run)
 	ip = frame->bytes + frame->head + LB_ETH_LEN + (action == LB_DIRECT_TO_SERVER ? lb_server_headers(&row->entry) : 0);
 	printf("  server %s by %s, as %s -> %s\n", row->name, director_forward_name(row->entry.forward),
 	       end_of(ip, false, c->to_ports).text, end_of(ip, true, c->to_ports >> 16).text);
+	if (action != LB_DIRECT_TO_CLIENT && d.pick.is_retry)
+		puts("  retry: the flow's server has refused or ignored this handshake, so the SYN is scheduled anew");
 	if (action == LB_DIRECT_TO_SERVER)
 		say_route(row);
 }

@@ -342,9 +342,6 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	if (moves_from_loopback && (has_udp_port(s) || s->balancing.affinity_s))
 		return "UDP flows and affinity do not stay with a server at a loopback address; "
 		       "list each node's own address instead";
-	if (families_on_directors(mesh, s) && (s->server_options.flags & LB_POOL_PROXY))
-		return "a server on a balancer gets no PROXY header from its own node; "
-		       "move it, or exclude that node by \"constraints\"";
 	if (families_on_directors(mesh, s) && has_source_of_keepalived(mesh, s))
 		return "a server on a balancer cannot answer a source that keepalived moves; "
 		       "use \"announce\": \"arp\", or \"forward\": \"dr\"";

@@ -252,11 +252,6 @@ static int check_local(struct place *at)
 
 	if (refusal)
 		return refuse(at, "", "%s", refusal);
-	if (at->service->server_options.flags & LB_POOL_PROXY)
-		return refuse(at, "",
-			      "%s is this node, and a program on it cannot get the PROXY header; "
-			      "give it a service without \"proxy_protocol\"",
-			      ip_address_text(b->address).text);
 	if (ip_address_is6(b->address) && IN6_IS_ADDR_UNSPECIFIED(&at->fit->host->primary6))
 		return refuse(at, "", "::1 stands for the uplink's IPv6 address, and it has none; give %s one",
 			      at->fit->mesh->uplink);

@@ -69,7 +69,7 @@ bool watched_has_just_failed(const struct watched *w, const struct dp_view *view
 	return w->is_server && w->id && lb_has_just_failed(dp_view_tables(view)->director.state, w->id, 0, now);
 }
 
-/* A standby relays the answer, a node that has just taken over drops it (lb_defer.h), and a published port takes it for a client's. */
+/* A standby relays the answer, and a node that has just taken over drops it (lb_defer.h). A published port would swallow it. */
 uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view)
 {
 	const struct lb_tables *t = dp_view_tables(view);

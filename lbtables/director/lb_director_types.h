@@ -365,7 +365,7 @@ enum {
 	LB_CONN_ROUTED = 1 << 30, /* the node's conntrack has seen its first packet, and so must see the others (lb_defer.h) */
 
 	LB_CONN_RECORD = LB_CONN_BINDING | LB_CONN_REPLY, /* a kind */
-	/* A kind without LB_CONN_LIVE: when an unknown connection's first packet came. Also lb_conn_key_returned, and lb_retry.h. */
+	/* A kind without LB_CONN_LIVE: when an unknown connection's first packet came. Also lb_conn_key_returned and histories. */
 	LB_CONN_MISSED = LB_CONN_REPLY,
 	/* A one-way connection that its server may have reset unseen. It is not active until its client's next packet. */
 	LB_CONN_DORMANT = LB_CONN_FIN_SERVER,

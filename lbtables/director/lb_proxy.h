@@ -13,9 +13,9 @@
  *                     the header again: a *turn*         <--  any segment that still points at the gap
  *                <--  LB_CONN_ESTABLISHED                <--  acknowledges n + 1 or more
  *
- * A server that sends SYN cookies resets any first segment but one that begins at the gap. So the header goes with each segment that
- * could be the first, as far as it fits. Other segments pass as they are. If the server resets one, the node drops that reset, and
- * sends the header in place of the client's segments until the server has acknowledged it.
+ * A server that sends SYN cookies resets any first segment but one that begins at the gap. So the header goes with the client's
+ * first data, if it fits. Other segments pass as they are. If the server resets one, the node drops that reset, and sends the
+ * header in place of the client's segments until the server has acknowledged it.
  *
  * A client must never write into the gap, because it could then name any address.
  */
@@ -152,6 +152,22 @@ lb_cold int lb_proxy_supply(struct lb_env *env, struct lb_directed *d)
 	return lb_proxy_write(env, d) ? LB_DIRECT_EDIT : LB_DIRECT_DROP;
 }
 
+/*
+ * For a client's segment on an established flow that has closed, while its record lasts. A SYN cookie could open that connection
+ * again, and tolerates a number that is off by 3. So a reset stands until the server too has shown that it was a stray one.
+ */
+lb_inline int lb_proxy_guard(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_numbers *n = &d->segment.numbers;
+
+	if (n->payload && d->record.conn.numbers[0] - 1 - n->seq < LB_PROXY6_LEN + 4)
+		return LB_DIRECT_DROP;
+	if ((d->flow.conn.word & LB_CONN_RESET) && (d->state & LB_CONN_ESTABLISHED))
+		lb_record_mark(env, d, 0, LB_RECORD_DISOWNED);
+	d->state &= ~(uint32_t)LB_CONN_ESTABLISHED;
+	return LB_DIRECT_TO_SERVER;
+}
+
 /* These return enum lb_direct_action, and adjust d->state. LB_DIRECT_OPEN: the SYN needs a new flow. */
 lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 {
@@ -162,9 +178,12 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 	if (!env || !d)
 		return LB_DIRECT_DROP;
 	n = &d->segment.numbers;
-	if (n->flags & LB_TCP_RST)
-		return LB_DIRECT_TO_SERVER;
 	known = lb_record_find(env, d);
+	if (n->flags & LB_TCP_RST) {
+		if (known && (d->record.conn.word & LB_RECORD_DISOWNED))
+			lb_record_mark(env, d, LB_RECORD_DISOWNED, 0);
+		return LB_DIRECT_TO_SERVER;
+	}
 	first = d->record.conn.numbers[0];
 	if (d->opening) {
 		if (!(d->flow.conn.word & LB_CONN_ESTABLISHED) && (!known || n->seq + 1 != first))
@@ -172,9 +191,8 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 		lb_proxy_lower(d);
 		return LB_DIRECT_EDIT;
 	}
-	/* A SYN cookie could open the closed connection again. It tolerates a number that is off by 3. */
 	if (d->flow.conn.word & LB_CONN_ESTABLISHED)
-		return known && n->payload && first - 1 - n->seq < LB_PROXY6_LEN + 4 ? LB_DIRECT_DROP : LB_DIRECT_TO_SERVER;
+		return known ? lb_proxy_guard(env, d) : LB_DIRECT_TO_SERVER;
 	if (!known)
 		return LB_DIRECT_RESET;
 	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (n->flags & LB_TCP_SYN))
@@ -189,8 +207,8 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 }
 
 /*
- * For a SYN-ACK on an established flow. Unless it is a late one, the server has lost the connection, and the client has sent another
- * SYN. That one has no record, so it must come again for a new flow.
+ * For a SYN-ACK on an established flow. Unless it is a late one, the server has lost the connection, and the client has sent
+ * another SYN. That one has no record, so it must come again for a new flow.
  */
 lb_inline int lb_proxy_reopened(struct lb_env *env, struct lb_directed *d)
 {
@@ -199,6 +217,16 @@ lb_inline int lb_proxy_reopened(struct lb_env *env, struct lb_directed *d)
 	d->state |= LB_CONN_RESET | LB_CONN_ABORTED;
 	lb_segment_make_stray(&d->segment);
 	return LB_DIRECT_EDIT;
+}
+
+/* For the server's other segments on such a flow. It undoes a reset that the client has disowned. */
+lb_inline int lb_proxy_revive(struct lb_env *env, struct lb_directed *d)
+{
+	if (!(d->flow.conn.word & LB_CONN_RESET) || (d->segment.numbers.flags & LB_TCP_RST))
+		return LB_DIRECT_TO_CLIENT;
+	if (lb_record_find(env, d) && (d->record.conn.word & LB_RECORD_DISOWNED) && lb_record_mark(env, d, LB_RECORD_DISOWNED, 0))
+		d->state |= LB_CONN_ESTABLISHED;
+	return LB_DIRECT_TO_CLIENT;
 }
 
 /* The node drops the server's segment, and the client's next one brings the header. */
@@ -219,7 +247,7 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 	s = &d->segment;
 	flags = s->numbers.flags;
 	if (d->flow.conn.word & LB_CONN_ESTABLISHED)
-		return flags & LB_TCP_SYN ? lb_proxy_reopened(env, d) : LB_DIRECT_TO_CLIENT;
+		return flags & LB_TCP_SYN ? lb_proxy_reopened(env, d) : lb_proxy_revive(env, d);
 	if (!lb_record_find(env, d))
 		return flags & LB_TCP_RST ? LB_DIRECT_TO_CLIENT : LB_DIRECT_DROP;
 	if (!(flags & LB_TCP_ACK)) {

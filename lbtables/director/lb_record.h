@@ -18,10 +18,12 @@ enum {
 	LB_RECORD_HANDSHAKE = LB_CONN_LIVE | LB_CONN_RECORD | LB_CONN_UDP,
 	LB_RECORD_TURN = 1 << 16,
 	LB_RECORD_TURNS = 7 << 16,
-	LB_RECORD_ACKED = 1 << 19,   /* the client has completed its handshake */
-	LB_RECORD_EXPOSED = 1 << 20, /* a segment has passed without the header */
-	LB_RECORD_LACKING = 1 << 21, /* the server has shown that it lacks the header, and could not be sent it at once */
-	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ACKED | LB_RECORD_EXPOSED | LB_RECORD_LACKING,
+	LB_RECORD_ACKED = 1 << 19,    /* the client has completed its handshake */
+	LB_RECORD_EXPOSED = 1 << 20,  /* a segment has passed without the header */
+	LB_RECORD_LACKING = 1 << 21,  /* the server has shown that it lacks the header, and could not be sent it at once */
+	LB_RECORD_DISOWNED = 1 << 22, /* the client has gone on after a reset from its side */
+	LB_RECORD_FLAGS =
+	    LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ACKED | LB_RECORD_EXPOSED | LB_RECORD_LACKING | LB_RECORD_DISOWNED,
 };
 
 /* Looks up the record for d->flow's source port. True: it is in d->record, and has not expired. */

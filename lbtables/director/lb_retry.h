@@ -2,7 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_RETRY_H
 #define FL_LBTABLES_DIRECTOR_LB_RETRY_H
 /*
- * Moves a handshake that has failed to another server. The client repeats its SYN, so the node keeps no packet and shifts no number.
+ * Moves a handshake that has failed to another server. The client repeats its SYN, so the node keeps no packet.
  *
  *   client             director                                       server
  *   SYN           -->                                            -->  A
@@ -25,7 +25,7 @@ enum {
 
 enum {
 	LB_TICKS_REFUSED = 8,                     /* so long after a refusal, a SYN from the same port may be its repetition */
-	LB_HANDOFF_NS = 1 << (LB_TICK_SHIFT - 5), /* a frame's way from XDP or DPDK to tc is shorter */
+	LB_HANDOFF_NS = 1 << (LB_TICK_SHIFT - 6), /* a frame's way from XDP or DPDK to tc is shorter */
 	LB_SYN_SPAN = LB_PROXY6_LEN + UINT16_MAX, /* of the numbers that a refusal may acknowledge */
 };
 
@@ -49,7 +49,7 @@ lb_inline void lb_history_key(const struct lb_conn *flow, struct lb_conn *key)
 
 /*
  * The history of d->flow's handshake, or 0. It leaves the lookup in d->record. One of an earlier connection from the same port has
- * another number. An ICMP error shows none, so there only a fresh history counts.
+ * another number.
  */
 lb_cold uint32_t lb_history_find(struct lb_env *env, struct lb_directed *d)
 {
@@ -61,8 +61,6 @@ lb_cold uint32_t lb_history_find(struct lb_env *env, struct lb_directed *d)
 	if (!lb_conn_find(env, &d->record))
 		return 0;
 	first = d->record.conn.numbers[0];
-	if (!d->segment.numbers.flags)
-		return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED ? d->record.conn.numbers[1] : 0;
 	if (d->flow.conn.word & LB_CONN_REPLY) /* the PROXY protocol lowers the number, and data raises it */
 		return d->segment.numbers.ack + LB_PROXY6_LEN - first <= LB_SYN_SPAN ? d->record.conn.numbers[1] : 0;
 	return d->segment.numbers.seq == first ? d->record.conn.numbers[1] : 0;

@@ -3,7 +3,8 @@
 #define FL_LBTABLES_DIRECTOR_LB_SEGMENT_H
 /*
  * Reads a TCP header into struct lb_segment, and makes a whole segment of that copy: LB_DIRECT_EDIT. The edited segment has no
- * payload of the original, unless lb_segment_keep has asked for it. A target applies it before the translation, so it has the family and ports that it arrived with.
+ * payload of the original, unless lb_segment_keep has asked for it. A target applies it before the translation, so it has the
+ * family and ports that it arrived with.
  */
 #include "lbtables/director/lb_conn.h"
 #include "lbtables/packet/lb_syn.h"

@@ -71,6 +71,16 @@ lb_inline bool lb_track_awaits_answer(uint64_t word)
 	return lb_conn_is_half_open(word) && (word & (LB_CONN_ANSWERED | LB_CONN_ABORTED)) != LB_CONN_ANSWERED;
 }
 
+/* Leaves the number that a reset would acknowledge, for lb_track_error. */
+lb_inline int lb_track_describe_error(struct lb_directed *d, const struct lb_ip *p)
+{
+	const uint8_t *quoted = p->quoted_ports ? p->quoted_ports : p->icmp + LB_ICMP_LEN + LB_IP_MIN;
+
+	d->segment.numbers.ack = LB_BE32(lb_load32(quoted + LB_TCP_SEQ)) + 1;
+	d->state = 0;
+	return LB_DIRECT_TRACK;
+}
+
 lb_inline bool lb_direct_is_cut_off(struct lb_env *env, uint64_t word)
 {
 	const struct lb_server *server = lb_env_server(env, lb_conn_server(word));
@@ -150,9 +160,8 @@ lb_inline int lb_direct_follow(struct lb_env *env, struct lb_directed *d, const 
 	int need;
 
 	if (p->icmp && onward == LB_DIRECT_TO_CLIENT && lb_is_unreachable(p)) {
-		d->state = 0;
 		if (lb_track_awaits_answer(word))
-			return LB_DIRECT_TRACK;
+			return lb_track_describe_error(d, p);
 		if (word & LB_CONN_UDP)
 			lb_direct_note_refusal(env, d);
 	}
@@ -285,7 +294,6 @@ lb_cold int lb_track_error(struct lb_env *env, struct lb_directed *d)
 {
 	if (!env || !d)
 		return LB_DIRECT_DROP;
-	d->segment.numbers.flags = 0;
 	if (!lb_retry_withholds(env, d))
 		return LB_DIRECT_TO_CLIENT;
 	d->state = lb_direct_state(LB_TCP_RST, d->flow.conn.word);

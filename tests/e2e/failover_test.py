@@ -195,7 +195,6 @@ class CheckTest(Premises, unittest.TestCase):
                             ("stays behind", self.says({"sources": [FRONT]}, {"forward": "dr"}, vips=[FRONT])),
                             ("each node's own address", self.says({"backends": on_loopback, "ports": [{"published": 53, "protocol": "udp"}]})),
                             ("each node's own address", self.says({"backends": on_loopback, "affinity": "1m"})),
-                            ("PROXY header", self.says({"sources": [FRONT], "backends": on_nodes[1:], "proxy_protocol": True})),
                             ('remove "sync"', self.says({"backends": on_loopback}, sync=False)),
                             ("other family", self.says({"addresses": in_both(FRONT), "sources": [FRONT], "backends": on_nodes[1:]})),
                             ("keepalived moves", self.says({"announce": "none", "sources": [FRONT], "backends": on_nodes}, vips=[FRONT])),

@@ -2,7 +2,7 @@
 /*
  * The director in XDP, in tc, in process and on the host. Each frame of a random history (director/history.h), and a damaged copy
  * of some, meets the same tables in all four. They must leave the same bytes, counters and tables. Histories with IPv6
- * (director/families.h) and a busy site (director/site.h) follow. FL_SEED, FL_STEPS.
+ * (director/families.h), a busy site (director/site.h) and failing servers (director/retries.h) follow. FL_SEED, FL_STEPS.
  */
 #include <arpa/inet.h>
 #include <time.h>
@@ -21,6 +21,7 @@
 #include "tests/unit/dataplane/user/user_side.h"
 #include "tests/unit/lbtables/director/families.h"
 #include "tests/unit/lbtables/director/history.h"
+#include "tests/unit/lbtables/director/retries.h"
 #include "tests/unit/lbtables/director/site.h"
 
 enum { QUARTER_SHIFT = LB_TICK_SHIFT - 2, MARGIN_NS = 20000000 };
@@ -85,6 +86,8 @@ static void shift(const struct lb_director_tables *t, uint32_t ticks)
 	for (uint16_t *scarcity = t->state->scarcity; scarcity < t->state->scarcity + SERVERS; scarcity++)
 		if (*scarcity)
 			*scarcity = (uint16_t)(*scarcity + ticks * LB_SCARCITY_LEVELS);
+	for (uint64_t *failure = t->state->failures; failure < t->state->failures + LB_FAILURES; failure++)
+		*failure += *failure ? (uint64_t)ticks << 32 : 0;
 	for (struct lb_server *s = t->servers; s < t->servers + SERVERS; s++) {
 		s->path_mtu_at += s->path_mtu ? ticks : 0;
 		if (s->forward < LB_FORWARD_DR && s->refusal)
@@ -124,6 +127,7 @@ static void align(struct lb_env *env)
 	const uint64_t quarter = kernel_quarter(&into_ns) + (into_ns > (1U << QUARTER_SHIFT) - MARGIN_NS);
 
 	env->now_ns = (env->now_ns >> LB_TICK_SHIFT << 2 | quarter % 4) << QUARTER_SHIFT;
+	env->now_ns += MARGIN_NS; /* as the kernel's, it is past LB_HANDOFF_NS */
 }
 
 static void publish(const struct lb_tables *t)
@@ -182,7 +186,7 @@ static const char *compare_frames(const struct outcome *o, struct packet *want, 
 	if (o->action == LB_DIRECT_CUT || (o->action == LB_DIRECT_SKIP && path != PATH_EGRESS))
 		return NULL;
 	if (o->action == LB_DIRECT_DROP)
-		return got->retval == (xdp ? XDP_DROP : TC_ACT_SHOT) ? NULL : "not dropped";
+		return got->retval == (xdp ? XDP_DROP : path == PATH_EGRESS ? TC_ACT_STOLEN : TC_ACT_SHOT) ? NULL : "not dropped";
 	if (o->action == LB_DIRECT_RELAY)
 		return !xdp && got->retval == TC_ACT_REDIRECT && got->length == want->length ? NULL : "not relayed";
 	if (xdp ? stays || got->retval != XDP_TX : got->retval != (uint32_t)(stays ? TC_ACT_UNSPEC : TC_ACT_REDIRECT))
@@ -584,6 +588,17 @@ static void compare_site(void)
 	}
 }
 
+static void compare_retries(void)
+{
+	struct bed *b = bed_open(GROUPS, seed);
+	struct retries_figures figures = {0};
+
+	join(b, tap);
+	retries_run(b, seed, 600, &figures);
+	BED_CHECK(figures.moved);
+	bed_close(b);
+}
+
 static int switch_on(struct bpf_node *b)
 {
 	b->xdp->rodata->fl_directs = b->tc->rodata->fl_directs = true;
@@ -616,6 +631,7 @@ int main(void)
 	for (int action = 0; action <= LB_DIRECT_CUT; action++)
 		BED_CHECK(actions[action] || getenv("FL_STEPS"));
 	compare_site();
+	compare_retries();
 	compare_families();
 	user_side_close();
 	xdp_maps_close(&maps);

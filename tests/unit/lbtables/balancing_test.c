@@ -61,7 +61,7 @@ static const struct example {
     {"slow-start", "30s", "30s"},
     {"slow-start", "soon", NULL},
     {"eject", "on", "3,5s"},
-    {"eject", "off", ""},
+    {"eject", "off", "off"},
     {"eject", "5", "5,5s"},
     {"eject", "1000,60m", "1000,3600s"},
     {"eject", "0", NULL},

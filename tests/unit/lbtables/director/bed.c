@@ -241,12 +241,14 @@ static void judge_forwarded(const uint8_t *in, uint32_t length, struct packet *p
 			  (o->forward == LB_FORWARD_FULLNAT || o->tuple.saddr == tuple_of(in + 14).saddr));
 }
 
-/* The director has made the segment anew. site.c and sources_test.c judge its contents. */
-static void judge_edited(struct packet *p, struct outcome *o)
+/* The director has made the segment anew. site.c and sources_test.c judge its contents. A kept payload keeps its damage. */
+static void judge_edited(const uint8_t *in, struct packet *p, struct outcome *o, uint32_t kept)
 {
 	const uint8_t *ip = packet_at(p, 14);
 
-	BED_CHECK(ip[9] == PROTO_TCP && p->length == 14U + get16(ip + 2) && l4_check_valid(ip));
+	BED_CHECK(ip[9] == PROTO_TCP && p->length == 14U + get16(ip + 2));
+	BED_CHECK(l4_check_valid(ip) == (!kept || l4_check_valid(in + 14)));
+	BED_CHECK(!memcmp(ip + get16(ip + 2) - kept, in + 14 + get16(in + 16) - kept, kept));
 	o->tuple = tuple_of(ip);
 	BED_CHECK(o->action == LB_DIRECT_TO_CLIENT || o->tuple.daddr == o->server);
 }
@@ -296,7 +298,7 @@ struct outcome bed_direct(struct lb_env *env, struct packet *p, bool from_node)
 		o.server = ntohl(server->addr_be);
 		o.forward = server->forward;
 		if (is_edited)
-			judge_edited(p, &o);
+			judge_edited(in, p, &o, d.segment.kept);
 		else
 			judge_forwarded(in, length, p, &o, from_node);
 	} else if (o.action == LB_DIRECT_ICMP || o.action == LB_DIRECT_RESET) {

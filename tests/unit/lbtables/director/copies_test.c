@@ -91,7 +91,7 @@ static void a_handshake_goes_on_at_another_node(void **state)
 		struct outcome syn;
 		struct packet p;
 
-		service.options.flags = flags;
+		service.options = (struct director_options){.flags = flags, .tries = 1};
 		start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
 		packet_build(&p, &spec);
 		syn = bed_send(bed, &p, false);

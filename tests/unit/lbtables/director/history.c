@@ -175,6 +175,8 @@ static struct packet_spec vary(struct history *h, struct tuple t, uint8_t flags)
 	s.ttl = (uint8_t)(2 + below(h, 254));
 	s.fragment = below(h, 2) ? FRAG_DF : 0;
 	s.payload = (uint16_t)(below(h, 32) ? below(h, 40) : below(h, 1400));
+	if (flags == TCP_SYN) /* with data it would never leave its server */
+		s.payload = 0;
 	s.tcp_options = (uint8_t)below(h, 4);
 	s.no_check = !flags && !below(h, 4);
 	return s;
@@ -354,7 +356,8 @@ static void set_service(struct history *h, struct bed *b, const struct service *
 					   .sources_be = s->sources_be,
 					   .source_count = s->source_count,
 					   .ring_size = 251,
-					   .balancing = s->balancing};
+					   .balancing = s->balancing,
+					   .options.tries = 1}; /* retries.c has the model of retries */
 
 	for (uint32_t m = 0; m < MACHINES; m++)
 		if (s->listed[m])

@@ -229,12 +229,11 @@ static void on_segment(struct site *s, struct socket *k, const struct segment *i
 		k->unacknowledged = in->ack;
 		k->tries = 0;
 	}
-	/* A segment may repeat the data before its FIN. */
-	if (!(in->flags & TCP_SYN) && (in->seq == k->expected || in->seq + in->length == k->expected) && !k->got_fin) {
-		if (in->seq == k->expected && in->length && k->is_server && (s->options.service.flags & LB_POOL_PROXY) &&
-		    !k->received)
+	/* A segment may repeat the header before its data, and the data before its FIN. */
+	if (!(in->flags & TCP_SYN) && k->expected - in->seq <= in->length && !k->got_fin) {
+		if (in->length && k->is_server && (s->options.service.flags & LB_POOL_PROXY) && !k->received)
 			check_header(s, k, in->bytes);
-		k->received += in->seq == k->expected ? in->length : 0;
+		k->received += in->seq + in->length - k->expected;
 		k->got_fin = in->flags & TCP_FIN;
 		k->expected = in->seq + in->length + k->got_fin;
 	}
@@ -436,7 +435,7 @@ static struct segment from_frame(struct packet *p, uint32_t connection)
 	return segment;
 }
 
-static void at_node(struct site *s, const struct segment *in, bool from_client)
+static void at_node(struct site *s, const struct segment *in)
 {
 	const bool opens = in->flags == TCP_SYN && in->connection != FORGED;
 	struct segment out;
@@ -454,7 +453,7 @@ static void at_node(struct site *s, const struct segment *in, bool from_client)
 		return;
 	}
 	s->figures.unstamped += opens && in->stamped && !out.stamped;
-	s->figures.turned += !from_client;
+	s->figures.carried += out.length == HEADER + DATA;
 	cross_link(s, AT_SERVER, SERVER_DELAY_NS, &out);
 }
 
@@ -480,7 +479,7 @@ static void forge(struct site *s)
 	const struct tuple tuple = {IP4(198, 18, 0, 0) + below(s, 1 << 17), BED_VIP, (uint16_t)(1024 + below(s, CLIENT_PORTS)),
 				    BED_PORT};
 
-	at_node(s, &(struct segment){tuple, below(s, UINT32_MAX), .flags = TCP_SYN}, true);
+	at_node(s, &(struct segment){tuple, below(s, UINT32_MAX), .flags = TCP_SYN});
 }
 
 static void run_until(struct site *s, uint64_t end_ns)
@@ -498,7 +497,7 @@ static void run_until(struct site *s, uint64_t end_ns)
 		else if (e.place == SERVER_TIMER)
 			on_timer(s, &s->server[e.segment.tuple.dport], e.segment.connection);
 		else
-			at_node(s, &e.segment, e.place == NODE_FROM_CLIENT);
+			at_node(s, &e.segment);
 	}
 }
 

@@ -28,15 +28,15 @@ struct site_options {
 };
 
 struct site_figures {
-	uint32_t completed, failed; /* the client has got the whole response, or a reset or nothing */
-	uint32_t late;              /* handshakes that needed a repeated SYN */
-	uint32_t refused;           /* SYNs, by the server's TIME-WAIT */
-	uint32_t collided;          /* real SYNs that the server has reset, for they lay in another handshake's window */
-	uint32_t shed;              /* real SYNs that its firewall has reset */
-	uint32_t turned_away;       /* clients whose SYN has got a reset */
-	uint32_t dropped;           /* real SYNs, by the director */
-	uint32_t reused;            /* SYNs that ended a TIME-WAIT */
-	uint32_t unstamped, turned; /* SYNs that lost their timestamp; PROXY headers made of a server's segment */
+	uint32_t completed, failed;  /* the client has got the whole response, or a reset or nothing */
+	uint32_t late;               /* handshakes that needed a repeated SYN */
+	uint32_t refused;            /* SYNs, by the server's TIME-WAIT */
+	uint32_t collided;           /* real SYNs that the server has reset, for they lay in another handshake's window */
+	uint32_t shed;               /* real SYNs that its firewall has reset */
+	uint32_t turned_away;        /* clients whose SYN has got a reset */
+	uint32_t dropped;            /* real SYNs, by the director */
+	uint32_t reused;             /* SYNs that ended a TIME-WAIT */
+	uint32_t unstamped, carried; /* SYNs that lost their timestamp; PROXY headers that went with the client's data */
 };
 
 /* The bed is empty afterwards. */

@@ -21,8 +21,8 @@ static struct site_figures run(struct site_options o, uint32_t groups, uint32_t 
 	f = site_run(b, &o);
 	bed_close(b);
 	printf("%u connections: %u failed, %u late, %u SYNs refused, %u dropped, "
-	       "%u reused a port, %u lost their timestamp, %u turns\n",
-	       o.connections, f.failed, f.late, f.refused, f.dropped, f.reused, f.unstamped, f.turned);
+	       "%u reused a port, %u lost their timestamp, %u headers with data\n",
+	       o.connections, f.failed, f.late, f.refused, f.dropped, f.reused, f.unstamped, f.carried);
 	assert_int_equal(f.completed + f.failed, o.connections);
 	return f;
 }
@@ -70,7 +70,7 @@ static void loss_fails_no_connection(void **state)
 		const struct site_figures f = run(o, FIRST_GROUPS, 10 * seconds);
 
 		assert_int_equal(f.failed, 0);
-		assert_int_equal(f.turned > 0, i / 2);
+		assert_int_equal(f.carried > 0, i / 2);
 	}
 }
 

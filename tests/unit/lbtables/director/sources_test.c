@@ -361,17 +361,21 @@ static void client_cannot_write_the_header(void **state)
 	(void)state;
 	for (int forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
 		const struct tuple back = begin_with_proxy(forward);
+		struct sent stray;
 
 		assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1 - HEADER, SERVER_FIRST + 1, HEADER),
 			       LB_REASON_DROP_SERVER_STALE);
 		assert_int_equal(send_tcp(client(1), TCP_ACK, FIRST + 1, SERVER_FIRST + 1, 0).payload, HEADER);
 		send_tcp(back, TCP_ACK, SERVER_FIRST + 1, FIRST + 1, 0);
 		/* Not by a new SYN on the open flow, nor by the server's cookie after a reset. */
-		assert_int_equal(send_tcp(client(1), TCP_SYN, 2 * FIRST, 0, 0).flags, TCP_ACK);
+		assert_int_equal(send_tcp(client(1), TCP_SYN, 2 * FIRST, 0, 0).seq, 2 * FIRST - HEADER);
 		send_tcp(client(1), TCP_RST, FIRST + 1, 0, 0);
 		send_tcp(client(1), TCP_ACK, FIRST + 1, SERVER_FIRST + 1, 0);
 		assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1 - HEADER, SERVER_FIRST + 1, HEADER),
 			       LB_REASON_DROP_SERVER_STALE);
+		/* Nor does it learn the number of a handshake that such a SYN has begun. */
+		stray = send_tcp(back, TCP_SYN | TCP_ACK, 2 * SERVER_FIRST, 2 * FIRST + 1 - HEADER, 0);
+		assert_true(stray.flags == TCP_ACK && !stray.seq);
 		/* Nor by a second SYN that moves the gap, or as an unknown connection. */
 		assert_int_equal(begin_with_proxy(forward).dport, back.dport);
 		assert_int_not_equal(send_tcp(client(1), TCP_SYN, FIRST - HEADER, 0, 0).outcome.tuple.sport, back.dport);

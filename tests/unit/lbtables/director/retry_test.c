@@ -1,0 +1,214 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* Handshakes that a server refuses or ignores, servers that lose their role, and what a drain waits for. FL_SEED, FL_STEPS. */
+#include <stdio.h>
+
+#include "tests/unit/lbtables/director/cases.h"
+#include "tests/unit/lbtables/director/retries.h"
+
+static void random_failures_keep_the_promises(void **state)
+{
+	struct retries_figures f = {0};
+
+	(void)state;
+	retries_run(bed, bed_seed(), bed_number("FL_STEPS", 20000), &f);
+	printf("%u connected, %u of them after a retry; %u refused, %u held by their data, %u by affinity\n", f.connected, f.moved,
+	       f.refused, f.pinned, f.kept);
+	assert_true(f.moved && f.refused && f.pinned && f.kept);
+}
+
+static void repeated_syn_leaves_a_failed_server(void **state)
+{
+	(void)state;
+	service.options.tries = 1;
+	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_GUE; forward++) {
+		uint32_t first;
+
+		if (forward == LB_FORWARD_LOCAL)
+			continue;
+		serve(BALANCING_MH, forward, "11");
+		first = server_of(client(1), TCP_SYN);
+		pass(1);
+		assert_int_equal(server_of(client(1), TCP_SYN), first);
+		servers[first].state = LB_SERVER_FAILED;
+		apply();
+		pass(1);
+		assert_int_equal(server_of(client(1), TCP_SYN), 3 - first);
+	}
+}
+
+static void second_pass_at_the_turn_of_a_tick_is_no_repetition(void **state)
+{
+	(void)state;
+	serve(BALANCING_RR, LB_FORWARD_FULLNAT, "11");
+	bed->env.now_ns |= (1 << LB_TICK_SHIFT) - 1;
+	assert_int_equal(server_of(client(1), TCP_SYN), 2);
+	bed->env.now_ns += BED_SECOND / 1000;
+	assert_int_equal(server_of(client(1), TCP_SYN), 2);
+	bed->env.now_ns += BED_SECOND;
+	assert_int_equal(server_of(client(1), TCP_SYN), 1);
+}
+
+static void late_answer_of_the_first_server_is_dropped(void **state)
+{
+	struct outcome first, second;
+
+	(void)state;
+	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
+		serve(BALANCING_MH, forward, "11");
+		first = bed_request(bed, client(1), TCP_SYN);
+		pass(2);
+		second = bed_request(bed, client(1), TCP_SYN);
+		assert_int_not_equal(second.server, first.server);
+		assert_int_equal(bed_reply(bed, &first, TCP_SYN | TCP_ACK).action, LB_DIRECT_DROP);
+		assert_int_equal(bed_reply(bed, &first, TCP_RST | TCP_ACK).action, LB_DIRECT_DROP);
+		assert_int_equal(bed_reply(bed, &second, TCP_SYN | TCP_ACK).action, LB_DIRECT_TO_CLIENT);
+		pass(2);
+		assert_int_equal(bed_request(bed, client(1), TCP_SYN).server, second.server);
+	}
+}
+
+static void ejected_server_keeps_udp_and_its_share_goes_by_weight(void **state)
+{
+	uint32_t before[3000], counts[4] = {0};
+
+	(void)state;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "991");
+	for (uint32_t i = 0; i < 3000; i++)
+		before[i] = server_of(client(i), 0);
+	servers[2].state = LB_SERVER_EJECTED;
+	apply();
+	for (uint32_t i = 0; i < 3000; i++) {
+		assert_int_equal(server_of(client(i), 0), before[i]);
+		counts[server_of(client(i), TCP_SYN)]++;
+	}
+	assert_int_equal(counts[0] + counts[2], 0);
+	assert_in_range(counts[3], 200, 400);
+}
+
+static bool is_cut_off(uint32_t n, const struct outcome *seen)
+{
+	const bool resets_client = bed_request(bed, client(n), TCP_ACK).action == LB_DIRECT_RESET;
+
+	assert_int_equal(bed_reply(bed, seen, TCP_ACK).action == LB_DIRECT_RESET, resets_client);
+	return resets_client;
+}
+
+/* The second server takes over, and then the first one again. */
+static void check_switches(uint8_t scheduler, uint8_t failed, bool resets)
+{
+	struct outcome first, second;
+
+	service.options.flags = resets ? LB_POOL_RESETS : 0;
+	serve(scheduler, LB_FORWARD_FULLNAT, "21");
+	servers[2].backup = scheduler != BALANCING_FO;
+	apply();
+	first = establish(client(1));
+	servers[1].state = failed;
+	apply();
+	second = establish(client(2));
+	assert_int_equal(second.server, BED_SERVER(2));
+	assert_int_equal(is_cut_off(1, &first), resets && failed != LB_SERVER_DRAIN);
+	servers[1].state = LB_SERVER_ACTIVE;
+	apply();
+	assert_int_equal(is_cut_off(2, &second), resets);
+	assert_int_equal(establish(client(2 + !resets)).server, BED_SERVER(1));
+}
+
+static void one_server_has_the_role(void **state)
+{
+	static const uint8_t states[] = {LB_SERVER_FAILED, LB_SERVER_EJECTED, LB_SERVER_DRAIN};
+
+	(void)state;
+	for (uint32_t i = 0; i < 4 * sizeof(states); i++)
+		check_switches(i & 1 ? BALANCING_FO : BALANCING_MH, states[i / 4], i & 2);
+}
+
+static void writer_that_refuses_sends_no_client_to_its_backup(void **state)
+{
+	(void)state;
+	service.options.flags = LB_POOL_RESETS;
+	serve(BALANCING_FO, LB_FORWARD_FULLNAT, "21");
+	for (int i = 0; i < 3; i++) {
+		const struct outcome syn = bed_request(bed, client(1), TCP_SYN);
+
+		assert_int_equal(syn.server, BED_SERVER(1));
+		if (i)
+			bed_reply(bed, &syn, TCP_RST | TCP_ACK);
+		pass(2);
+	}
+}
+
+static void server_that_leaves_loses_its_connections(void **state)
+{
+	struct outcome seen;
+
+	(void)state;
+	service.options.flags = LB_POOL_RESETS;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+	seen = establish(client(1));
+	servers[1].forward = LB_FORWARD_NAT;
+	apply();
+	assert_false(is_cut_off(1, &seen));
+	seen = establish(client(2));
+	servers[1] = bed_server(2, LB_FORWARD_NAT, 1);
+	apply();
+	assert_true(is_cut_off(2, &seen));
+}
+
+static uint32_t uses(void)
+{
+	uint32_t counts[LB_SERVERS_MAX] = {0}, sum = 0;
+
+	director_count_uses(&bed->tables.director, bed->env.now_ns, counts);
+	for (uint32_t id = 0; id < LB_SERVERS_MAX; id++)
+		sum += counts[id];
+	return sum;
+}
+
+static void drain_waits_for_each_use(void **state)
+{
+	struct outcome seen;
+
+	(void)state;
+	serve(BALANCING_MH, LB_FORWARD_NAT, "1");
+	bed_request(bed, client(1), TCP_SYN);
+	assert_int_equal(uses(), 1);
+	pass(7);
+	assert_int_equal(uses(), 0);
+	seen = establish(client(2));
+	bed_request(bed, client(2), TCP_FIN | TCP_ACK);
+	pass(300);
+	assert_int_equal(uses(), 1);
+	bed_reply(bed, &seen, TCP_FIN | TCP_ACK);
+	pass(3);
+	assert_int_equal(uses(), 0);
+
+	service.balancing.affinity_s = 100;
+	service.balancing.affinity_prefix = 32;
+	serve(BALANCING_MH, LB_FORWARD_NAT, "1");
+	establish(client(3));
+	bed_request(bed, client(3), TCP_RST);
+	servers[1].state = LB_SERVER_DRAIN;
+	apply();
+	pass(95);
+	assert_int_equal(uses(), 1);
+	pass(10);
+	assert_int_equal(uses(), 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    CASE(random_failures_keep_the_promises),
+	    CASE(repeated_syn_leaves_a_failed_server),
+	    CASE(second_pass_at_the_turn_of_a_tick_is_no_repetition),
+	    CASE(late_answer_of_the_first_server_is_dropped),
+	    CASE(ejected_server_keeps_udp_and_its_share_goes_by_weight),
+	    CASE(one_server_has_the_role),
+	    CASE(writer_that_refuses_sends_no_client_to_its_backup),
+	    CASE(server_that_leaves_loses_its_connections),
+	    CASE(drain_waits_for_each_use),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
