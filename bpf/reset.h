@@ -85,10 +85,11 @@ lb_global int fl_answer_announced(struct __sk_buff *skb)
 		return TC_ACT_UNSPEC;
 	if (fl_may_be_inner_reply(skb, false, ip[LB_IP_PROTO], l4, frame.end))
 		return TC_ACT_UNSPEC;
-	if (ip[LB_IP_PROTO] == LB_PROTO_TCP)
-		return l4 + LB_TCP_MIN <= frame.end && (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_RST)) == LB_TCP_SYN
-			   ? FL_ANSWER_RESET
-			   : TC_ACT_UNSPEC;
+	if (ip[LB_IP_PROTO] == LB_PROTO_TCP) {
+		if (l4 + LB_TCP_MIN > frame.end || lb_may_answer_probe(l4))
+			return TC_ACT_UNSPEC;
+		return (l4[LB_TCP_FLAGS] & (LB_TCP_SYN | LB_TCP_RST)) == LB_TCP_SYN ? FL_ANSWER_RESET : TC_ACT_UNSPEC;
+	}
 	if ((ip[LB_IP_PROTO] != LB_PROTO_UDP && (ip[LB_IP_PROTO] != LB_PROTO_ICMP || l4[0] != LB_ICMP_ECHO)) ||
 	    !fl_is_routed_inward(skb, config, ip))
 		return TC_ACT_UNSPEC;

@@ -65,8 +65,11 @@ lb_global int fl_answer_announced6(struct __sk_buff *skb)
 	found = fl_lookup_route6(skb, p6->client, p6->frontend);
 	if (found == BPF_FIB_LKUP_RET_NOT_FWDED || found == BPF_FIB_LKUP_RET_FWD_DISABLED)
 		return TC_ACT_UNSPEC;
-	if (p6->proto == LB_PROTO_TCP)
-		return l4 + LB_TCP_MIN <= frame.end && (l4[LB_TCP_FLAGS] & LB_TCP_SYN) ? fl_reset_unknown6(skb) : TC_ACT_UNSPEC;
+	if (p6->proto == LB_PROTO_TCP) {
+		if (l4 + LB_TCP_MIN > frame.end || lb_may_answer_probe(l4))
+			return TC_ACT_UNSPEC;
+		return l4[LB_TCP_FLAGS] & LB_TCP_SYN ? fl_reset_unknown6(skb) : TC_ACT_UNSPEC;
+	}
 	if (p6->proto == LB_PROTO_UDP)
 		return fl_skb_icmp6(skb, lb_icmp6_kind(LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE), 0, true);
 	if (p6->proto != LB_PROTO_ICMP6 || l4[0] != LB_ICMP6_ECHO)

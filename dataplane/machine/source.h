@@ -8,9 +8,7 @@
 #include <unistd.h>
 
 #include "lbtables/ip_address.h"
-
-/* fullnat uses all ports from 1024 on of an address in "sources". No common service has one of these. */
-enum { SOURCE_PORT_FIRST = 755, SOURCE_PORTS = 75 };
+#include "lbtables/lb_limits.h"
 
 /* It does nothing without an address. is_for_fullnat: it is one of "sources". 0 or a negative errno. */
 static inline int source_bind(int fd, struct ip_address source, bool is_for_fullnat)
@@ -20,7 +18,7 @@ static inline int source_bind(int fd, struct ip_address source, bool is_for_full
 
 	if (!ip_address_is_set(source))
 		return 0;
-	length = ip_address_socket(source, (uint16_t)(SOURCE_PORT_FIRST + arc4random_uniform(SOURCE_PORTS)), &own);
+	length = ip_address_socket(source, (uint16_t)(LB_PROBE_PORT_FIRST + arc4random_uniform(LB_PROBE_PORTS)), &own);
 	if (is_for_fullnat) {
 		const int err = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
 

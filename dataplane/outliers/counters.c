@@ -75,15 +75,15 @@ uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view)
 	const struct lb_tables *t = dp_view_tables(view);
 	const bool ipv6 = ip_address_is6(w->source.announced);
 	const struct lb_port *ports = ipv6 ? t->ipv6.ports : t->ports;
-	const uint32_t first = arc4random_uniform(SOURCE_PORTS);
+	const uint32_t first = arc4random_uniform(LB_PROBE_PORTS);
 	const struct lb_director *director = t->director.director;
 
 	if (!ip_address_is_set(w->source.announced) || !director || LB_ONCE(director->took_over))
 		return 0;
 	if (LB_ONCE(director->defers) & LB_DEFERS_TO_HOLDER << (ipv6 ? LB_DEFERS_IPV6_SHIFT : 0))
 		return 0;
-	for (uint32_t i = 0; i < SOURCE_PORTS; i++) {
-		const uint16_t port = (uint16_t)(SOURCE_PORT_FIRST + (first + i) % SOURCE_PORTS);
+	for (uint32_t i = 0; i < LB_PROBE_PORTS; i++) {
+		const uint16_t port = (uint16_t)(LB_PROBE_PORT_FIRST + (first + i) % LB_PROBE_PORTS);
 
 		if (!ports || !ports[port].ring)
 			return port;

@@ -102,10 +102,14 @@ lb_inline bool lb_retry_is_allowed(struct lb_env *env, uint64_t word, uint32_t h
 {
 	const struct lb_server *server = lb_env_server(env, lb_conn_server(word));
 	const struct lb_pool *pool = lb_conn_pool(env, word);
+	uint32_t retries;
 
 	if (!server || !pool || (word & LB_CONN_ONE_WAY) || LB_PEEK(server->is_director))
 		return false;
-	return (history & LB_HISTORY_RETRIES) / LB_HISTORY_RETRY < lb_pool_retries(pool);
+	retries = lb_pool_retries(pool);
+	if (retries && (word & LB_CONN_BOUND)) /* its SYNs must first get its server ejected */
+		retries++;
+	return (history & LB_HISTORY_RETRIES) / LB_HISTORY_RETRY < retries;
 }
 
 /*
@@ -236,7 +240,9 @@ lb_cold int lb_retry_judge(struct lb_env *env, struct lb_directed *d)
 		return LB_RETRY_STAYS;
 	if (!lb_retry_is_allowed(env, d->flow.conn.word, d->history))
 		return LB_RETRY_STAYS;
-	return lb_retry_find_other(env, d, LB_RESORT_ACTIVE) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
+	if (d->flow.conn.word & LB_CONN_AWAITED) /* one lost SYN is likelier than an ejected server's return */
+		return lb_retry_find_other(env, d, LB_RESORT_ACTIVE) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
+	return lb_retry_find_other(env, d, LB_RESORT_EJECTED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
 }
 
 /* After LB_RETRY_MOVES, once this CPU has removed the client's entry. */

@@ -10,6 +10,14 @@ enum {
 	LB_RESET_LEN = LB_IP_MIN + LB_TCP_MIN,
 };
 
+/* May this be a server's answer to a probe from an announced address? The daemon reads it from a packet socket. */
+lb_inline bool lb_may_answer_probe(const uint8_t *tcp)
+{
+	const uint32_t port = lb_swap16(lb_load16(tcp + LB_L4_DPORT));
+
+	return (tcp[LB_TCP_FLAGS] & LB_TCP_ACK) && port - LB_PROBE_PORT_FIRST < LB_PROBE_PORTS;
+}
+
 lb_inline void lb_swap_macs(uint8_t *eth)
 {
 	const uint64_t mac = lb_load_mac(eth);

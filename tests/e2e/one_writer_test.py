@@ -9,8 +9,6 @@ import tempfile
 import time
 import unittest
 
-import psycopg2
-
 from balancers import Cluster
 from premises import QUICK_CHECK, WAIT_S, Premises
 from support import connect, inside, make_socket, wait_for
@@ -53,48 +51,33 @@ class OneWriterTest(Premises, unittest.TestCase):
             wait_for(lambda server=server: cls.sessions(server) == 0, WAIT_S, f"PostgreSQL runs on {server.name}")
 
     @staticmethod
-    def open_session(machine, address):
-        session = inside(machine, lambda: psycopg2.connect(host=address, user="postgres", connect_timeout=WAIT_S, sslmode="disable",
-                                                           keepalives=0))
-        session.autocommit = True
-        return session
-
-    @staticmethod
-    def ask(session, query):
-        with session.cursor() as cursor:
-            cursor.execute(query)
-            return cursor.fetchone()[0]
+    def psql(address):
+        return [debian.POSTGRES / "bin/psql", "-XAtq", f"host={address} user=postgres sslmode=disable keepalives=0"]
 
     @classmethod
     def sessions(cls, server):
         """Those through the node, as the database counts them. None: it does not run."""
-        try:
-            session = cls.open_session(server, "127.0.0.1")
-        except psycopg2.OperationalError:
-            return None
-        count = cls.ask(session, "SELECT count(*) FROM pg_stat_activity WHERE client_addr <> '127.0.0.1'")
-        session.close()
-        return count
+        done = server.run([*cls.psql("127.0.0.1"), "-c", "SELECT count(*) FROM pg_stat_activity WHERE client_addr <> '127.0.0.1'"],
+                          check=False)
+        return None if done.returncode else int(done.stdout)
 
     def open_clients(self, server):
-        clients = [self.open_session(self.client, VIP) for _ in range(CLIENTS)]
-        for client in clients:
-            self.addCleanup(client.close)
-            self.assertEqual(self.ask(client, "SELECT host(inet_server_addr())"), server.ip)
-        return clients
+        """They send nothing after their first query."""
+        for _ in range(CLIENTS):
+            client = self.enterContext(self.client.popen(self.psql(VIP), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
+            print("SELECT host(inet_server_addr());", file=client.stdin, flush=True)
+            self.assertEqual(client.stdout.readline().strip(), server.ip)
+        self.assertEqual((self.open_sockets(), self.sessions(server)), (CLIENTS, CLIENTS))
 
-    @staticmethod
-    def is_reset(client):
-        """Without a packet of the client's own."""
-        with socket.fromfd(client.fileno(), socket.AF_INET, socket.SOCK_STREAM) as copy:
-            return copy.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1) == b"\x07"  # TCP_CLOSE
+    def open_sockets(self):
+        return len(self.client.output(f"ss -Htn state established dport = :{DATABASE}").splitlines())
 
     def check_switch(self, old, new, switch):
-        clients = self.open_clients(old)
+        self.open_clients(old)
         switch()
         wait_for(lambda: self.rows().get(new.ip, {}).get("state") == "active", WAIT_S, "the node has learnt of the switch", every=0.02)
         learnt = time.monotonic()
-        wait_for(lambda: all(map(self.is_reset, clients)) and not self.sessions(old), WAIT_S, "no client is on the former primary")
+        wait_for(lambda: not self.open_sockets() and self.sessions(old) == 0, WAIT_S, "no client is on the former primary")
         print(f"{self.id()}: {old.name} has no client after {time.monotonic() - learnt:.2f} s")
         if os.environ.get("FL_LONG"):
             self.assertLess(time.monotonic() - learnt, SWITCH_S)

@@ -186,10 +186,10 @@ static bool all_refuse(const struct world *w)
 static void judge(struct world *w, const struct handshake *h, enum result result)
 {
 	const bool is_held = h->reader || (w->service.balancing.affinity_s && !w->ejects);
-	const bool has_retries = retries_of(w) >= (w->service.balancing.affinity_s ? 2 : 1);
+	const bool has_retries = retries_of(w);
 
 	if (all_refuse(w))
-		BED_CHECK(result == REFUSED && h->syns <= retries_of(w) + 1);
+		BED_CHECK(result == REFUSED && h->syns <= retries_of(w) + (w->service.balancing.affinity_s ? 2 : 1));
 	if (!count_failing(w))
 		BED_CHECK(result == CONNECTED && h->syns == 1);
 	if (count_failing(w) == 1 && has_retries && !is_held)
