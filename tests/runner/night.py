@@ -30,6 +30,7 @@ NETWORKS_AS_THEY_ARE = ("both_roles", "check_ways", "failover", "flow_ends", "ho
 OTHER_UPLINKS = (
     "uplinks/tc",
     *(f"e2e/{name}_test.*TcTest" for name in NETWORKS_AS_THEY_ARE),
+    "e2e/failing_servers_test.*Tc*",
     "e2e/failover_local_test.ServersOnNodesXdpTest",
     "e2e/overlay_test.OverlayByTc",
     "uplinks/bridge/edge_test",
@@ -48,7 +49,7 @@ OTHER_RETURN_PATHS = (
 
 # CI has DpdkSymmetricTest, DpdkLifeTest, OwnDeviceSpreadTest and dpdk_servers_test, and compares DPDK's packets with BPF's.
 DPDK_AGAIN = (
-    *(f"e2e/{name}_test.*DpdkTest" for name in (*NETWORKS_AS_THEY_ARE, "capacity")),
+    *(f"e2e/{name}_test.*DpdkTest" for name in (*NETWORKS_AS_THEY_ARE, "capacity", "failing_servers")),
     "e2e/access_test.AccessDpdkTest",
     "e2e/dpdk_servers_test.OwnDeviceServersTest",
     "e2e/dpdk_test.DpdkDsrTest",
@@ -71,7 +72,9 @@ TOOLS = (
     "e2e/balancers_test.BalancersTest.test_report",
     "e2e/balancer_dashboards_test.ClusterTest",
     "e2e/connections_test.StaticTest.test_haproxy_*",
+    "e2e/failing_servers_test.HaproxyTest",
     "e2e/metrics_stack_test.MonitoringTest",
+    "e2e/one_writer_test.OneWriterTest",
     "e2e/page_test.BrowserTest",
     "e2e/pktgen_test",
     "e2e/servers_test",
@@ -114,6 +117,8 @@ LONGER = (
     "e2e/daemon_test.DeathTest.test_sigterm_*",
     "e2e/edge_test.NodeTest.test_neighbours_*",  # unit test neighbours
     "e2e/ejection_test",  # balancing_test
+    "e2e/failing_servers_test.*Ipv6*",  # ClusterTest
+    "e2e/failing_servers_test.StaticTest",  # ClusterTest, unit test director_retry
     "e2e/growth_peers_test.PairTest.test_holder_*",  # test_small_tables_grow_and_lose_no_copy
     "e2e/growth_peers_test.ReturnTest",  # upgrade_test
     "e2e/growth_peers_test.UpgradedClusterTest",  # ClusterTest, upgrade_test
@@ -135,6 +140,7 @@ LONGER = (
     "e2e/offers_test.OffersTest.test_address_leaves_*",  # test_addresses_of_nat_move_with_the_servers_gateway
     "e2e/no_reply_test.OlderNodeTest",  # unit test mesh_balancing
     "e2e/offers_test.OffersTest.test_broadcasts_*",  # unit test election
+    "e2e/one_writer_test.ClusterDrainTest",  # StaticDrainTest
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/own_ports_test",  # apply_test

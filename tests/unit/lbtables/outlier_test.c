@@ -32,6 +32,9 @@ struct history {
 	bool scan, flood, idle;
 };
 
+static const struct outlier_policy DEFAULT = {
+    .after = OUTLIER_DEFAULT_AFTER, .base_ms = OUTLIER_DEFAULT_PAUSE_MS, .is_default = true};
+
 static size_t ejections, capped, at_bound, decayed; /* of all histories: the test must have met each */
 
 static uint32_t below(struct history *h, uint32_t limit)
@@ -63,6 +66,8 @@ static void model_failed_probe(struct history *h, struct backend *b, bool failed
 	b->level = (b->level > decay ? b->level - decay : 0) + 1;
 	at_bound += b->level > OUTLIER_LEVEL_MAX;
 	b->level = b->level > OUTLIER_LEVEL_MAX ? OUTLIER_LEVEL_MAX : b->level;
+	if (h->policy.is_default)
+		b->level = 1;
 	b->until_ms = h->now_ms + b->level * h->policy.base_ms;
 	assert_int_equal(b->rule.until_ms, b->until_ms);
 	assert_int_equal(b->rule.cause, b->truth);
@@ -124,6 +129,8 @@ static void play(unsigned int seed)
 	struct history h = {.seed = seed, .now_ms = STEP_MS};
 
 	h.policy = (struct outlier_policy){.after = 1 + below(&h, 2 * PER_STEP), .base_ms = 1000 * (1 + below(&h, 3))};
+	if (!below(&h, 3))
+		h.policy = DEFAULT;
 	h.count = 1 + below(&h, BACKENDS_MAX);
 	for (int step = 0; step < STEPS; step++, h.now_ms += STEP_MS) {
 		struct backend *b = &h.at[below(&h, (uint32_t)h.count)];
@@ -216,11 +223,44 @@ static void connections_without_data_raise_a_suspicion(void **state)
 	assert_true(outlier_fails(&o) && o.may_hang && outlier_probe_ms(&o, policy));
 }
 
+static void by_default_one_refusal_is_probed_and_an_answer_ends_the_ejection(void **state)
+{
+	struct outlier o = {0};
+
+	(void)state;
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.attempts = 9, .answered = 8, .refused = 1}, 100);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), OUTLIER_PROBE_MS);
+	outlier_probed(&o, DEFAULT, OUTLIER_REFUSES, 100);
+	o.ejected = true;
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){0}, 100 + OUTLIER_DOUBT_MS);
+	assert_true(outlier_fails(&o));
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.attempts = 1, .answered = 1}, 200 + OUTLIER_DOUBT_MS);
+	assert_false(outlier_fails(&o));
+}
+
+static void a_probe_that_takes_another_way_keeps_no_server_out_for_ever(void **state)
+{
+	struct outlier_policy policy = DEFAULT;
+	struct outlier o = {0};
+
+	(void)state;
+	policy.doubts_probes = true;
+	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 1, .refused = 1}, 100);
+	outlier_probed(&o, policy, OUTLIER_IGNORES, 100);
+	outlier_observe(&o, policy, (struct outlier_counts){0}, OUTLIER_DOUBT_MS);
+	outlier_probed(&o, policy, OUTLIER_IGNORES, OUTLIER_DOUBT_MS);
+	assert_true(outlier_fails(&o));
+	outlier_observe(&o, policy, (struct outlier_counts){0}, 100 + OUTLIER_DOUBT_MS);
+	assert_false(outlier_fails(&o));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(random_histories_keep_the_promises),
 	    cmocka_unit_test(connections_without_data_raise_a_suspicion),
+	    cmocka_unit_test(by_default_one_refusal_is_probed_and_an_answer_ends_the_ejection),
+	    cmocka_unit_test(a_probe_that_takes_another_way_keeps_no_server_out_for_ever),
 	    cmocka_unit_test(an_answer_ends_a_run_of_failures),
 	    cmocka_unit_test(without_the_option_counts_mark_a_backend),
 	};
