@@ -2,20 +2,27 @@
 """
 The PROXY protocol, to real servers in both families. proxy_protocol_test.py and tests/nightly/directors/proxy.py play these scenes.
 
-    client1 -- router -- switch --+-- host1
+    client1 -- router -- switch --+-- host1: nginx, in some scenes
                                   +-- web: nginx, HAProxy, and HAProxy before a program that speaks first
 """
 import contextlib
 import itertools
 import json
+import shutil
+import socket
 import subprocess
 
-from support import Http, checksum_errors, connect, file_digest, start_lab, wait_for
+from proxy_cases import header_of
+from support import Http, checksum_errors, connect, file_digest, make_socket, start_lab, wait_for
 from lab import tools
+from lab.machine import endpoint
 from lab.servers import VIP, VIP6, Farm, service
 
 NGINX, NGINX_TLS, HAPROXY, GREETING, GREETER = 8081, 8443, 8082, 8083, 8084
+FORGETFUL, ON_NODE = 8085, 7100
 WAIT_S = 60
+TCP_REPAIR = 19  # of tcp(7). A socket with this option closes in silence.
+STRICT = "table inet strict { chain input { type filter hook input priority 0; meta l4proto tcp ct state invalid drop; }; }"
 NGINX_CONF = """daemon off; user root; pid {data}/nginx.pid; error_log {data}/error.log info;
 events {{}}
 http {{
@@ -147,6 +154,86 @@ class ProxyProtocol:
         for address in ("127.0.0.1", self.node.ip, "[::1]", f"[{self.node.ip6}]"):
             with self.subTest(address):
                 self.assertEqual(self.node.curl(f"http://{address}:{NGINX}/").split()[0], self.node.ip)
+
+    def check_ports_come_again(self, forward, server_forgets):
+        """The client forgets its connections in silence, as after a reboot, and opens new ones from the same ports."""
+        ways = [(address, FORGETFUL + offset) for address, offset in ((VIP, 0), (VIP6, 1000))] * 10
+        mesh = self.mesh()
+        mesh["services"] += [service(f"forgetful-{port}", port, FORGETFUL, [{"address": server}], addresses=[address], forward=forward,
+                                     proxy_protocol=True) for (address, port), server in zip(ways, (self.web.ip, self.web.ip6))]
+        self.node.reload(mesh, WAIT_S)
+        with make_socket(self.web, port=FORGETFUL, address="::") as listener, contextlib.ExitStack() as sockets:
+            listener.listen(len(ways))
+
+            def greet(made):
+                """Returns the server's socket."""
+                served = sockets.enter_context(listener.accept()[0])
+                served.settimeout(made.gettimeout())
+                made.sendall(b"hello")
+                expected = header_of(made.getsockname(), made.getpeername()) + b"hello"
+                with served.makefile("rb") as stream:
+                    self.assertEqual(stream.read(len(expected)), expected)
+                served.sendall(b"!")
+                self.assertEqual(made.recv(1), b"!")
+                return served
+
+            for way in ways:
+                with connect(self.client, *way) as made:
+                    served, source_port = greet(made), made.getsockname()[1]
+                    made.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)  # the server is to repeat nothing
+                    made.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+                if server_forgets:
+                    served.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+                    served.close()
+                with connect(self.client, *way, source_port) as made:
+                    greet(made)
+
+    def test_client_uses_a_forgotten_port_again(self):
+        self.web.run(["nft", STRICT])
+        self.addCleanup(self.web.run, "nft delete table inet strict")
+        self.addCleanup(self.web.reset)
+        self.web.prepare("nat").prepare_families("nat", 6, 6)
+        for forward, server_forgets in itertools.product(("fullnat", "nat"), (False, True)):
+            with self.subTest(forward, server_forgets=server_forgets):
+                self.check_ports_come_again(forward, server_forgets)
+
+    def serve_on_node(self, *servers):
+        """Starts nginx there. Returns {published port: server}."""
+        data = self.node.folder / "nginx"
+        data.mkdir(exist_ok=True)
+        shutil.copy(self.data / "tls.pem", data)
+        (data / "nginx.conf").write_text(NGINX_CONF.format(ON_NODE, NGINX_TLS, data=data))
+        nginx = self.node.popen([tools.NGINX, "-e", data / "error.log", "-c", data / "nginx.conf"])
+        self.addCleanup(nginx.wait, WAIT_S)
+        self.addCleanup(nginx.terminate)
+        wait_for(lambda: f":{ON_NODE} " in self.node.output("ss -Hltn"), WAIT_S, "nginx listens")
+        ports, mesh = dict(enumerate(servers, ON_NODE + 1)), self.mesh()
+        mesh["services"] += [service(f"at-{port}", port, ON_NODE, [{"address": server}], families=["ipv6" if ":" in server else "ipv4"],
+                                     proxy_protocol=True) for port, server in ports.items()]
+        self.node.reload(mesh, WAIT_S)
+        return ports
+
+    def test_server_is_on_the_node(self):
+        digest, upload = self.lab.blob("file", self.upload_mib), self.node.folder / "nginx/upload/file"
+        for port, server in self.serve_on_node(self.node.ip, "127.0.0.1", self.node.ip6, "::1").items():
+            for address in (VIP6, self.node.ip6) if ":" in server else (VIP, self.node.ip):
+                self.check_request(address, port)
+            with Http(self.client, address, port) as http:
+                http.put("/upload/file", self.lab.static / "file")
+            self.assertEqual(file_digest(upload), digest)
+            upload.unlink()
+        self.assertEqual(checksum_errors(self.lab), {})
+
+    def check_node_asks_itself(self, own, loopback):
+        for port in self.serve_on_node(own, loopback):
+            for address in (own, loopback):
+                self.assertIn(self.node.curl(f"http://{endpoint(address, port)}/", timeout=10).split()[0], (self.node.ip, self.node.ip6))
+
+    def test_node_is_client_and_server(self):
+        self.check_node_asks_itself(self.node.ip, "127.0.0.1")
+
+    def test_node_is_client_and_server_in_ipv6(self):
+        self.check_node_asks_itself(self.node.ip6, "::1")
 
     def test_checks_send_a_header(self):
         checks = {"http": (NGINX, {"type": "http"}), "https": (NGINX_TLS, {"type": "https", "verify": False}),
