@@ -108,6 +108,41 @@ lb_inline bool lb_proxy_is_acked(struct lb_env *env, struct lb_directed *d)
 	return lb_record_find(env, d) && (d->record.conn.word & LB_RECORD_ACKED);
 }
 
+/*
+ * Does a SYN with another number leave this handshake in place? It may be a stray one, and a client that did send it repeats it.
+ * The server must not get it, because it would begin a handshake with another gap.
+ */
+lb_inline bool lb_proxy_outlives_syn(const struct lb_directed *d)
+{
+	return (d->record.conn.word & LB_CONN_ANSWERED) && lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED;
+}
+
+/* For a SYN-ACK. Its number may change, as a cookie's does each minute, and the client takes the one that reaches it first. */
+lb_inline void lb_proxy_note_answer(struct lb_env *env, struct lb_directed *d)
+{
+	const uint32_t number = d->segment.numbers.seq + 1;
+	const bool is_first = !(d->record.conn.word & LB_CONN_ANSWERED);
+
+	if (!lb_record_mark(env, d, 0, LB_CONN_ANSWERED) || (d->record.conn.word & LB_RECORD_ACKED))
+		return;
+	if (is_first) /* there is no window to keep yet */
+		lb_record_put(env, d, LB_RECORD_DETAIL, number);
+	lb_record_put(env, d, LB_RECORD_SERVER, number);
+}
+
+/* Does the client acknowledge the server's SYN? Its first such segment chooses between the first SYN-ACK and the last. */
+lb_inline bool lb_proxy_takes_ack(struct lb_env *env, struct lb_directed *d)
+{
+	const uint32_t ack = d->segment.numbers.ack;
+
+	if (ack == d->record.conn.numbers[1])
+		return true;
+	if ((d->record.conn.word & LB_RECORD_ACKED) || ack != d->record.conn.to_ports || !lb_record_mark(env, d, 0, 0))
+		return false;
+	lb_record_put(env, d, LB_RECORD_SERVER, ack);
+	return true;
+}
+
 /* May the header be put before the payload of d->segment? It allows for a change of the family. */
 lb_inline bool lb_proxy_fits(struct lb_env *env, const struct lb_directed *d)
 {
@@ -187,7 +222,7 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 	first = d->record.conn.numbers[0];
 	if (d->opening) {
 		if (!(d->flow.conn.word & LB_CONN_ESTABLISHED) && (!known || n->seq + 1 != first))
-			return LB_DIRECT_OPEN;
+			return known && lb_proxy_outlives_syn(d) ? LB_DIRECT_DROP : LB_DIRECT_OPEN;
 		lb_proxy_lower(d);
 		return LB_DIRECT_EDIT;
 	}
@@ -199,7 +234,7 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 		return LB_DIRECT_DROP;
 	if (lb_number_before(n->seq, first))
 		return LB_DIRECT_DROP;
-	if (n->ack != d->record.conn.numbers[1])
+	if (!lb_proxy_takes_ack(env, d))
 		return LB_DIRECT_DROP;
 	/* Only the server establishes the flow, but this client has sent no reset. */
 	d->state = (d->state & ~(uint32_t)LB_CONN_ESTABLISHED) | (d->flow.conn.word & LB_CONN_RESET ? LB_CONN_AWAITED : 0);
@@ -214,7 +249,7 @@ lb_inline int lb_proxy_reopened(struct lb_env *env, struct lb_directed *d)
 {
 	if (lb_record_find(env, d) && d->segment.numbers.seq + 1 == d->record.conn.numbers[1])
 		return LB_DIRECT_DROP;
-	d->state |= LB_CONN_RESET | LB_CONN_ABORTED;
+	d->state |= LB_CONN_RESET; /* which the client's next ACK undoes, if the SYN-ACK was a stray one */
 	lb_segment_make_stray(&d->segment);
 	return LB_DIRECT_EDIT;
 }
@@ -234,6 +269,15 @@ lb_inline int lb_proxy_await_client(struct lb_env *env, struct lb_directed *d)
 {
 	lb_record_mark(env, d, 0, LB_RECORD_LACKING);
 	return LB_DIRECT_DROP;
+}
+
+/* Is it a bare ACK of more than a SYN-ACK's window and a FIN? Such a stray one does not show that the server has the header. */
+lb_inline bool lb_proxy_acks_too_much(const struct lb_directed *d)
+{
+	const struct lb_numbers *n = &d->segment.numbers;
+	const bool is_bare = !n->payload && !(n->flags & LB_TCP_FIN) && n->seq == d->record.conn.numbers[1];
+
+	return is_bare && n->ack - d->record.conn.numbers[0] > UINT16_MAX + 1;
 }
 
 lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
@@ -258,8 +302,8 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 	first = d->record.conn.numbers[0];
 	at_gap = s->numbers.ack == first - lb_proxy_length(d->flow.conn.word);
 	if (at_gap && (flags & (LB_TCP_SYN | LB_TCP_RST))) {
-		if ((flags & LB_TCP_SYN) && lb_record_mark(env, d, 0, LB_CONN_ANSWERED))
-			lb_record_put(env, d, LB_RECORD_SERVER, s->numbers.seq + 1);
+		if (flags & LB_TCP_SYN)
+			lb_proxy_note_answer(env, d);
 		lb_segment_put(s, LB_TCP_ACK_SEQ, first);
 		return LB_DIRECT_EDIT;
 	}
@@ -275,6 +319,8 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 	}
 	if ((flags & LB_TCP_SYN) || lb_number_before(s->numbers.ack, first))
 		return LB_DIRECT_DROP;
+	if (lb_proxy_acks_too_much(d))
+		return LB_DIRECT_TO_CLIENT;
 	d->state |= LB_CONN_ESTABLISHED | (d->flow.conn.word & LB_CONN_RESET); /* only the client undoes its reset */
 	return LB_DIRECT_TO_CLIENT;
 }
