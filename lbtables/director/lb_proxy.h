@@ -143,6 +143,12 @@ lb_inline bool lb_proxy_takes_ack(struct lb_env *env, struct lb_directed *d)
 	return true;
 }
 
+/* Does the server's segment acknowledge the lowered SYN? Its client would reset that number. */
+lb_inline bool lb_proxy_is_at_gap(struct lb_env *env, struct lb_directed *d)
+{
+	return lb_record_find(env, d) && d->segment.numbers.ack == d->record.conn.numbers[0] - lb_proxy_length(d->flow.conn.word);
+}
+
 /* May the header be put before the payload of d->segment? It allows for a change of the family. */
 lb_inline bool lb_proxy_fits(struct lb_env *env, const struct lb_directed *d)
 {

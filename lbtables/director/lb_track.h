@@ -215,7 +215,8 @@ lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d, bool r
 	d->reason = LB_REASON_DROP_SERVER_STALE;
 	if (!(d->flow.conn.word & LB_CONN_ANSWERED)) {
 		if (reply && !(d->segment.numbers.flags & (LB_TCP_SYN | LB_TCP_RST)))
-			return lb_track_collision(env, d);
+			return (options & LB_POOL_PROXY) && lb_proxy_is_at_gap(env, d) ? LB_DIRECT_DROP
+										       : lb_track_collision(env, d);
 		if (!reply && d->opening && !(options & LB_POOL_RESTS_PORTS))
 			action = lb_track_syn(env, d);
 	}

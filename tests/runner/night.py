@@ -33,6 +33,8 @@ OTHER_UPLINKS = (
     "e2e/failing_servers_test.*Tc*",
     "e2e/failover_local_test.ServersOnNodesXdpTest",
     "e2e/overlay_test.OverlayByTc",
+    "e2e/proxy_bursts_test.TcTest",
+    "e2e/proxy_differential_test.TcTest",
     "uplinks/bridge/edge_test",
     "uplinks/bridge/published_port_test.*DsrTest",
     "uplinks/bridge/published_port_test.RoutedSymmetricTest",
@@ -64,7 +66,7 @@ DPDK_AGAIN = (
     "e2e/dpdk_test.OwnDeviceQueuesTest",
     "e2e/growth_peers_test.ClusterDpdkTest",
     "e2e/ipv6_dpdk_test",
-    "e2e/proxy_protocol_test.DpdkTest",
+    *(f"e2e/proxy_{name}_test.DpdkTest" for name in ("bursts", "differential", "protocol")),
 )
 
 # Benchmarks, and large programs of others: Prometheus, Chromium, databases, HAProxy, tshark.
@@ -145,6 +147,7 @@ LONGER = (
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/own_ports_test",  # apply_test
     *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest
+    "e2e/proxy_bursts_test.XdpTest.test_nginx_stalls_before_*",  # test_nginx_stalls
     "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
     "e2e/scale_test",  # connections_test.ClusterTest
