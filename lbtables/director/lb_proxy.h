@@ -209,6 +209,13 @@ lb_inline int lb_proxy_guard(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_TO_SERVER;
 }
 
+/* Is the client's number beyond a SYN-ACK's window and a FIN, while the server has acknowledged nothing else? */
+lb_inline bool lb_proxy_is_far(const struct lb_directed *d)
+{
+	return (d->flow.conn.word & (LB_CONN_ANSWERED | LB_CONN_ESTABLISHED)) == LB_CONN_ANSWERED &&
+	       d->segment.numbers.seq - d->record.conn.numbers[0] > UINT16_MAX + 1;
+}
+
 /* These return enum lb_direct_action, and adjust d->state. LB_DIRECT_OPEN: the SYN needs a new flow. */
 lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 {
@@ -221,6 +228,8 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 	n = &d->segment.numbers;
 	known = lb_record_find(env, d);
 	if (n->flags & LB_TCP_RST) {
+		if (known && lb_proxy_is_far(d))
+			return LB_DIRECT_DROP;
 		if (known && (d->record.conn.word & LB_RECORD_DISOWNED))
 			lb_record_mark(env, d, LB_RECORD_DISOWNED, 0);
 		return LB_DIRECT_TO_SERVER;

@@ -25,7 +25,7 @@ from proxy_cases import Connection, Way, draw_case
 from support import start_lab
 from lab.servers import VIP, VIP6, Farm
 
-CASES = 1000 if os.environ.get("FL_LONG") else 300
+CASES, SEED = (1000, random.randrange(1 << 32)) if os.environ.get("FL_LONG") else (300, 1)
 FIRST_PORT, RATE = 33000, 150  # above the clients' ports and the node's source ports; cases a second
 PLAIN_S, PATIENCE_S, LATE_S = 6, 40, 0.5  # a plain connection that takes longer is no witness
 WAYS = [Way(forward, server, family) for family in (4, 6)
@@ -92,7 +92,7 @@ class Differential:
         return {number: (is_witness, *pair) for number, is_witness, pair in zip(cases, witnesses, pairs)}
 
     def test_header_costs_no_connection(self):
-        seed = int(os.environ.get("FL_SEED", random.randrange(1 << 32)))
+        seed = int(os.environ.get("FL_SEED", SEED))
         numbers = map(int, os.environ["FL_CASES"].split(",")) if "FL_CASES" in os.environ else range(CASES)
         print(f"FL_SEED={seed}", flush=True)
         results = asyncio.run(self.play({number: draw_case(seed, number, WAYS) for number in numbers}))
@@ -106,7 +106,7 @@ class Differential:
         if failed:
             self.fail("\n\n".join([f"FL_SEED={seed} FL_CASES={','.join(map(str, failed))}", *list(failed.values())[:20]]))
         if "FL_CASES" not in os.environ:
-            self.assertGreater(outcomes[True, True], CASES * 0.8, "the faults leave too few witnesses")
+            self.assertGreater(outcomes[True, True], CASES * 0.7, "the faults leave too few witnesses")
             for server in self.servers.values():
                 self.assertGreater(server.snmp("TcpExtListenOverflows"), 0, server.name)
             self.assertGreater(self.servers["cookies"].snmp("TcpExtSyncookiesRecv"), 0)

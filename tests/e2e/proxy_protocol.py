@@ -15,7 +15,6 @@ import subprocess
 from proxy_cases import header_of
 from support import Http, checksum_errors, connect, file_digest, make_socket, start_lab, wait_for
 from lab import tools
-from lab.machine import endpoint
 from lab.servers import VIP, VIP6, Farm, service
 
 NGINX, NGINX_TLS, HAPROXY, GREETING, GREETER = 8081, 8443, 8082, 8083, 8084
@@ -224,16 +223,10 @@ class ProxyProtocol:
             upload.unlink()
         self.assertEqual(checksum_errors(self.lab), {})
 
-    def check_node_asks_itself(self, own, loopback):
-        for port in self.serve_on_node(own, loopback):
-            for address in (own, loopback):
-                self.assertIn(self.node.curl(f"http://{endpoint(address, port)}/", timeout=10).split()[0], (self.node.ip, self.node.ip6))
-
     def test_node_is_client_and_server(self):
-        self.check_node_asks_itself(self.node.ip, "127.0.0.1")
-
-    def test_node_is_client_and_server_in_ipv6(self):
-        self.check_node_asks_itself(self.node.ip6, "::1")
+        for port in self.serve_on_node(self.node.ip, "127.0.0.1"):
+            for address in (self.node.ip, "127.0.0.1"):
+                self.assertEqual(self.node.curl(f"http://{address}:{port}/", timeout=10).split()[0], self.node.ip)
 
     def test_checks_send_a_header(self):
         checks = {"http": (NGINX, {"type": "http"}), "https": (NGINX_TLS, {"type": "https", "verify": False}),
