@@ -156,18 +156,25 @@ lb_global int fl_skb_relay(struct __sk_buff *skb)
 
 enum { FL_MOVED_BYTES = 128 };
 
+/* The length of the next piece. Linux 6.1's verifier learns from an addition that it is not 0, but from no comparison. */
+static __always_inline uint32_t fl_piece_length(uint32_t rest)
+{
+	uint32_t last = (rest < FL_MOVED_BYTES ? rest : FL_MOVED_BYTES) - 1;
+
+	__asm__ __volatile__("" : "+r"(last));
+	return last % FL_MOVED_BYTES + 1;
+}
+
 /* Moves a piece of a kept payload from behind the TCP header to behind the edited bytes. at: where it begins in the payload. */
 lb_global int fl_skb_move_piece(struct __sk_buff *skb, uint32_t at)
 {
 	const struct lb_segment *s = &FL_CPU(directed)->d.segment;
 	const uint32_t tcp = s->link + (uint32_t)s->at, rest = s->kept - at;
-	uint64_t length = lb_syn_within(rest < FL_MOVED_BYTES ? rest : FL_MOVED_BYTES, 1, FL_MOVED_BYTES);
 	uint8_t piece[FL_MOVED_BYTES] = {0};
 
-	if (!length || bpf_skb_load_bytes(skb, tcp + lb_segment_header(s) + at, piece, (uint32_t)length))
+	if (bpf_skb_load_bytes(skb, tcp + lb_segment_header(s) + at, piece, fl_piece_length(rest)))
 		return 0;
-	length = lb_syn_within(length, 1, FL_MOVED_BYTES);
-	return length && !bpf_skb_store_bytes(skb, tcp + s->length + at, piece, (uint32_t)length, BPF_F_RECOMPUTE_CSUM);
+	return !bpf_skb_store_bytes(skb, tcp + s->length + at, piece, fl_piece_length(rest), BPF_F_RECOMPUTE_CSUM);
 }
 
 /* Gives the frame its edited length. A kept payload moves to the new end, its last piece first. */

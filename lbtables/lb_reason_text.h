@@ -20,9 +20,10 @@ static inline const char *lb_reason_name(uint32_t reason)
 /* A node without servers lists none of the director's reasons. */
 static inline bool lb_reason_is_listed(uint32_t reason, bool has_servers)
 {
-	return has_servers || ((reason < LB_REASON_DIRECTOR_FIRST || reason >= LB_REASON_DIRECTOR_END) &&
-			       reason != LB_REASON_DROP_SERVER_STALE && reason != LB_REASON_DROP_NO_REPLY &&
-			       reason != LB_REASON_FLOW_HELD && reason != LB_REASON_AWAITS_COPY && reason != LB_REASON_RELAYED);
+	return has_servers ||
+	       ((reason < LB_REASON_DIRECTOR_FIRST || reason >= LB_REASON_DIRECTOR_END) && reason != LB_REASON_DROP_SERVER_STALE &&
+		reason != LB_REASON_DROP_NO_REPLY && reason != LB_REASON_FLOW_HELD && reason != LB_REASON_AWAITS_COPY &&
+		reason != LB_REASON_RELAYED && reason != LB_REASON_SERVER_RETRIED && reason != LB_REASON_REFUSAL_WITHHELD);
 }
 
 static inline const char *lb_reason_help(uint32_t reason)

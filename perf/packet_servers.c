@@ -86,13 +86,18 @@ static struct packet_stream stream_of(enum packet_program program, enum packet_f
 {
 	struct packet_stream s = {.program = program, .driven = program, .mask = ~0U};
 
+	/* A SYN's payload becomes the frame's padding, because one with data takes another entry (lb_retry.h). */
 	if (program == PACKET_UPLINK6) {
 		s.length = packet_ipv6_segment(s.frame, true, port, flags);
+		if (flags == LB_TCP_SYN)
+			lb_store16(s.frame + LB_AT_IP + LB_IP6_PAYLOAD, htons(LB_TCP_MIN));
 		return s;
 	}
 	s.length = packet_frame_make(&(struct packet_case){.frame = kind, .port = port}, s.frame);
 	if (port)
 		s.frame[LB_AT_L4 + LB_TCP_FLAGS] = flags;
+	if (port && flags == LB_TCP_SYN)
+		lb_store16(s.frame + LB_AT_IP + LB_IP_TOTAL, htons(LB_IP_MIN + LB_TCP_MIN));
 	return s;
 }
 

@@ -249,18 +249,22 @@ static bool grant_service(struct outliers *o, struct outlier_claim *claims, size
 {
 	const struct watched *one = claims->backend;
 	struct rounds_service *shared = rounds_find(&o->rounds, one->row.service);
-	size_t room = outlier_grant(claims, count, one->serving);
+	const size_t room = outlier_grant(claims, count, one->serving);
+	size_t held = 0;
 	bool changed;
 
 	for (size_t i = 0; i < count; i++)
 		quotas[i] = &((struct watched *)claims[i].backend)->quota;
 	changed = shared && rounds_work(&o->rounds, shared, quotas, count, !o->awaits_apply, (int64_t)dp_now_ms());
 	for (size_t i = 0; i < count; i++) {
+		struct watched *w = claims[i].backend;
+		const bool fits = held < room || (outlier_bears_no_load(&w->rule, w->policy) && held + 1 < one->serving);
+
 		if (!shared || quotas[i]->stage == OUTLIER_HELD)
-			quotas[i]->stage = room ? OUTLIER_HELD : OUTLIER_DENIED;
+			quotas[i]->stage = fits ? OUTLIER_HELD : OUTLIER_DENIED;
 		if (quotas[i]->stage == OUTLIER_HELD) {
-			((struct watched *)claims[i].backend)->rule.ejected = true;
-			room--;
+			w->rule.ejected = true;
+			held++;
 		}
 	}
 	return changed;
@@ -306,6 +310,15 @@ static enum outlier_result cause_of(const struct outliers *o, const struct watch
 	return outlier_fails(&w->rule) && (decided || w->row.cause) ? w->rule.cause : OUTLIER_ACCEPTS;
 }
 
+static const char *why_not_ejected(const struct outliers *o, const struct watched *w)
+{
+	if (o->options.leader_ejects && !w->row.ejected)
+		return "asking the leader to eject it";
+	if (outlier_bears_no_load(&w->rule, w->policy))
+		return "not ejected, because it is the last one";
+	return "not ejected, because at most half of the service may be";
+}
+
 static void log_change(const struct outliers *o, struct watched *w, enum outlier_result cause)
 {
 	if (cause && w->rule.ejected && !w->row.ejected && w->policy.is_default)
@@ -314,9 +327,7 @@ static void log_change(const struct outliers *o, struct watched *w, enum outlier
 		say(o, w, "%s; %s for %u s", outlier_cause_text(cause), w->row.ejected ? "it stays ejected" : "ejected",
 		    w->rule.level * (w->policy.base_ms / 1000));
 	else if (cause && !w->rule.ejected && (!w->row.cause || w->row.ejected))
-		say(o, w, "%s; %s", outlier_cause_text(cause),
-		    o->options.leader_ejects && !w->row.ejected ? "asking the leader to eject it"
-								: "not ejected, because at most half of the service may be");
+		say(o, w, "%s; %s", outlier_cause_text(cause), why_not_ejected(o, w));
 	else if (!cause && w->row.cause && w->serves)
 		say(o, w, "accepts connections again");
 	w->logged_level = w->rule.level;

@@ -193,7 +193,7 @@ static bool shares_role(const struct director_service *service, const struct dir
 	return director_tier(s) == director_tier(best);
 }
 
-/* A server that has lost its role by failing is no retry's last resort, and with on_down reset it keeps no connection. */
+/* With on_down reset, a server that has lost its role by failing keeps no connection, and is no retry's last resort. */
 static uint8_t state_beside(const struct director_service *service, const struct director_server *s,
 			    const struct director_server *best)
 {
@@ -203,9 +203,16 @@ static uint8_t state_beside(const struct director_service *service, const struct
 		return state;
 	if (state == LB_SERVER_ACTIVE)
 		return LB_SERVER_STANDBY;
-	if (state == LB_SERVER_EJECTED || state == LB_SERVER_FAILED)
-		return director_failed_state(&service->options);
+	if ((state == LB_SERVER_EJECTED || state == LB_SERVER_FAILED) && (service->options.flags & LB_POOL_RESETS))
+		return LB_SERVER_DOWN;
 	return state;
+}
+
+static bool is_in_ring(const struct director_service *service, const struct director_server *s, const struct director_server *best)
+{
+	const uint8_t state = state_of(s);
+
+	return (state == LB_SERVER_ACTIVE || state == LB_SERVER_EJECTED) && (!best || shares_role(service, s, best));
 }
 
 /* States and shares of the ring. Names leave forward out, so that nodes that reach a server differently agree. */
@@ -229,7 +236,7 @@ static int plan_servers(struct plan *plan, const struct director_service *servic
 
 		plan->state[i] = state_beside(service, s, best);
 		plan->shares[i].name = ring_name(identity, s->addr_be ? sizeof(*identity) : sizeof(identity));
-		plan->shares[i].weight = plan->state[i] == LB_SERVER_ACTIVE || plan->state[i] == LB_SERVER_EJECTED ? s->weight : 0;
+		plan->shares[i].weight = is_in_ring(service, s, best) ? s->weight : 0;
 		for (uint32_t j = 0; j < i; j++)
 			if (plan->shares[j].name == plan->shares[i].name)
 				return -EINVAL;

@@ -24,7 +24,7 @@ lb_inline uint16_t lb_datagram_id(struct lb_env *env, const struct lb_conn *requ
 	const uint32_t counter = (uint32_t)(request->to_addrs * 0x9e3779b97f4a7c15ULL >> 56) % LB_IP_ID_COUNTERS;
 	struct lb_director_state *state = lb_env_state(env);
 
-	return state ? lb_swap16((uint16_t)__sync_fetch_and_add(&state->ip_ids[counter << LB_LINE_SHIFT], count)) : 0;
+	return state ? lb_swap16((uint16_t)__sync_fetch_and_add(&state->lines[counter].ip_id, count)) : 0;
 }
 
 /* In a fragment's note, in place of its flow's kind. */

@@ -31,7 +31,7 @@ enum {
 	LB_LINE_SHIFT = 3,       /* a cache line has 2^3 words */
 	LB_IP_ID_COUNTERS = 64,
 	LB_COLLISIONS = 1024,
-	LB_FAILURES = 256,
+	LB_FAILURES_IN_LINE = 4,
 	LB_RETRIES_DEFAULT = 2,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
@@ -98,6 +98,13 @@ struct lb_collision {
 	uint32_t hidden; /* lb_refusal_name of the last one */
 };
 
+/* A cache line for each counter. The failures beside it are seldom written. */
+struct lb_state_line {
+	uint64_t ip_id;                         /* lb_datagram.h */
+	uint64_t failures[LB_FAILURES_IN_LINE]; /* lb_failure.h */
+	uint64_t reserved[3];
+};
+
 /* One entry, which stays when the flow table grows. Parts that packets write share no cache line with those that they only read. */
 struct lb_director_state {
 	uint64_t server_addresses[LB_SERVER_FILTER_WORDS]; /* lb_filter.h */
@@ -108,11 +115,11 @@ struct lb_director_state {
 	struct lb_node_ports node_ports;
 	/* At lb_cursor_place: the least weight of a pool's round << 32 | the position of its next member. */
 	uint64_t cursors[LB_POOLS_MAX];
-	uint64_t ip_ids[LB_IP_ID_COUNTERS << LB_LINE_SHIFT]; /* lb_datagram.h */
+	struct lb_state_line lines[LB_IP_ID_COUNTERS];
 	struct lb_port_loans loans;
 	struct lb_collision collisions[LB_COLLISIONS];
-	uint64_t failures[LB_FAILURES]; /* lb_failure.h */
 };
+_Static_assert(sizeof(struct lb_director_state) == 212496, "a new daemon adopts the pinned map, so it cannot grow");
 
 /* Where a word lies in an array of count, so that neighbouring ids get different cache lines. */
 lb_inline uint32_t lb_spread(uint32_t id, uint32_t count, uint32_t shift)
@@ -447,12 +454,12 @@ struct lb_lookup {
 	uint32_t index;
 };
 
-/* The servers that a retry may get. Each includes those before it. */
+/* The servers that a retry may get, besides active ones that have not just failed. It turns to them in this order. */
 enum lb_resort {
-	LB_RESORT_WELL, /* active ones that have not just failed */
-	LB_RESORT_ACTIVE,
-	LB_RESORT_EJECTED,
-	LB_RESORT_STANDBY, /* only to learn that there is one */
+	LB_RESORT_FAILED = 1 << 0, /* those that have just failed */
+	LB_RESORT_EJECTED = 1 << 1,
+	LB_RESORT_STANDBY = 1 << 2,
+	LB_RESORT_ALL = (1 << 3) - 1,
 };
 
 /* The state of a scheduler's scan (lb_pool.h). */

@@ -26,11 +26,11 @@ lb_inline bool lb_pool_admits(struct lb_env *env, struct lb_pick *pick, uint32_t
 		return state == LB_SERVER_EJECTED && pick->unlimited;
 	if (id == pick->avoided)
 		return false;
-	if (state == LB_SERVER_ACTIVE)
-		return pick->resort > LB_RESORT_WELL || !lb_has_just_failed(lb_env_state(env), id, pick->port_be, pick->now);
 	if (state == LB_SERVER_EJECTED)
-		return pick->resort >= LB_RESORT_EJECTED;
-	return state == LB_SERVER_STANDBY && pick->resort == LB_RESORT_STANDBY;
+		return pick->resort & LB_RESORT_EJECTED;
+	if (state != LB_SERVER_ACTIVE && (state != LB_SERVER_STANDBY || !(pick->resort & LB_RESORT_STANDBY)))
+		return false;
+	return (pick->resort & LB_RESORT_FAILED) || !lb_has_just_failed(lb_env_state(env), id, pick->port_be, pick->now);
 }
 
 /* Considers one server for *pick. 1: the scan is over. */

@@ -29,6 +29,9 @@ enum {
 	LB_SYN_SPAN = LB_PROXY6_LEN + UINT16_MAX, /* of the numbers that a refusal may acknowledge */
 };
 
+/* Without a history, a handshake's age stands for its retries. */
+enum { LB_MS_SHIFT = 20, LB_FIRST_TRY_MS = 500, LB_LAST_TRY_MS = 2500 };
+
 /* Is this a server's reset of a SYN? A SYN-ACK before it may have been lost, or a forged handshake's. */
 lb_inline bool lb_is_refusal(uint64_t word, uint32_t tcp_flags)
 {
@@ -113,10 +116,10 @@ lb_inline bool lb_retry_is_allowed(struct lb_env *env, uint64_t word, uint32_t h
 }
 
 /*
- * Looks for a server other than d->flow's, up to this enum lb_resort, and marks d->flow's as one that has just failed.
+ * Looks for a server other than d->flow's, with these of enum lb_resort, and marks d->flow's as one that has just failed.
  * 1: there is one, and d->pick is ready for the scheduler.
  */
-lb_cold int lb_retry_find_other(struct lb_env *env, struct lb_directed *d, uint32_t last_resort)
+lb_cold int lb_retry_find_other(struct lb_env *env, struct lb_directed *d, uint32_t resorts)
 {
 	const struct lb_server *server =
 	    env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server *)0;
@@ -130,25 +133,58 @@ lb_cold int lb_retry_find_other(struct lb_env *env, struct lb_directed *d, uint3
 				   .port_be = (uint16_t)lb_retry_port_be(&d->flow.conn),
 				   .now = d->now};
 	lb_failure_note(lb_env_state(env), d->pick.avoided, d->pick.port_be, d->now);
+	if (LB_PEEK(pool->options) & LB_POOL_RESETS) /* only its check may end a writer's role */
+		resorts &= ~(uint32_t)LB_RESORT_STANDBY;
 	LB_NO_UNROLL
-	for (uint64_t i = 0; i <= LB_RESORT_STANDBY && d->pick.resort <= last_resort; i++) {
+	for (uint64_t so_far = 0; so_far <= LB_RESORT_ALL; so_far = so_far << 1 | 1) {
+		d->pick.resort = (uint8_t)(so_far & resorts);
 		if (lb_pool_scan(env, &d->pick, lb_read_once(&pool->members), 0))
 			return 1;
-		d->pick.resort++;
 	}
 	d->pick.avoided = 0;
+	return 0;
+}
+
+/* Has the handshake left its first server? */
+lb_inline bool lb_history_has_moved(uint32_t history, uint64_t word)
+{
+	const uint32_t first = history & LB_HISTORY_FIRST_SERVER;
+
+	return first && first != lb_conn_server(word);
+}
+
+/*
+ * For a refusal without a history: about how many milliseconds ago the first one with its number came. A NAT router forgets a
+ * connection whose client resets the stray ACK, and may give each repeated SYN another port. So this entry's key has the number in
+ * place of the ports.
+ */
+lb_cold uint32_t lb_retry_age_ms(struct lb_env *env, struct lb_directed *d)
+{
+	uint32_t now_ms;
+
+	if (!env || !d)
+		return 0;
+	now_ms = (uint32_t)(lb_env_now_ns(env) >> LB_MS_SHIFT);
+	lb_history_key(&d->flow.conn, &d->record.conn);
+	d->record.conn.ports = d->segment.numbers.ack;
+	if (lb_conn_find(env, &d->record))
+		return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_REFUSED ? now_ms - d->record.conn.numbers[0] : 0;
+	d->record.conn.numbers[0] = now_ms;
+	d->record.conn.numbers[1] = d->record.conn.to_ports = 0;
+	d->record.conn.word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
+	lb_conn_insert(env, &d->record);
 	return 0;
 }
 
 /*
  * For a refusal of d->flow's SYN. 1: the client is not to learn of it.
  *
- * Any other server is worth one try, because it may be back since it last failed. A backup is worth the wait for an ejection. After
- * that try, only a server that has not just failed is, so that a client learns soon if all refuse.
+ * Any other server is worth one try, because it may be back since it last failed. After that try, only a server that has not just
+ * failed is, so that a client learns soon if all refuse.
  */
 lb_cold int lb_retry_withholds(struct lb_env *env, struct lb_directed *d)
 {
-	uint32_t history, first;
+	uint32_t history, age_ms;
 
 	if (!env || !d)
 		return 0;
@@ -157,12 +193,14 @@ lb_cold int lb_retry_withholds(struct lb_env *env, struct lb_directed *d)
 		lb_failure_note(lb_env_state(env), lb_conn_server(d->flow.conn.word), lb_retry_port_be(&d->flow.conn), d->now);
 		return 0;
 	}
-	first = history & LB_HISTORY_FIRST_SERVER;
-	if (first && first != lb_conn_server(d->flow.conn.word))
-		return lb_retry_find_other(env, d, LB_RESORT_WELL);
-	if (lb_conn_options(env, d->flow.conn.word) & LB_POOL_RESETS) /* only its check may end a writer's role */
-		return lb_retry_find_other(env, d, LB_RESORT_EJECTED);
-	return lb_retry_find_other(env, d, LB_RESORT_STANDBY);
+	if (lb_history_has_moved(history, d->flow.conn.word))
+		return lb_retry_find_other(env, d, LB_RESORT_STANDBY);
+	if (!lb_retry_find_other(env, d, LB_RESORT_ALL))
+		return 0;
+	age_ms = history ? 0 : lb_retry_age_ms(env, d);
+	if (age_ms < LB_FIRST_TRY_MS)
+		return 1;
+	return age_ms < LB_LAST_TRY_MS && lb_retry_find_other(env, d, LB_RESORT_STANDBY);
 }
 
 /*
@@ -183,16 +221,14 @@ enum lb_retry {
 	LB_RETRY_MOVES,  /* the same as a retry, by d->pick */
 };
 
-/* A client with affinity, or one that waits for a backup, asks the same server again. */
+/* For the SYN after a withheld refusal. A client with affinity asks the same server again, whatever d->pick avoids. */
 lb_inline int lb_retry_refused(struct lb_env *env, struct lb_directed *d, uint32_t history)
 {
 	if (lb_conn_idle(d->flow.conn.word, d->now) >= LB_TICKS_REFUSED || !lb_retry_is_allowed(env, d->flow.conn.word, history))
 		return LB_RETRY_LEAVES;
-	if (!lb_retry_find_other(env, d, LB_RESORT_STANDBY))
-		return LB_RETRY_LEAVES;
-	if (d->pick.resort == LB_RESORT_STANDBY)
-		d->pick.avoided = 0;
-	return LB_RETRY_MOVES;
+	if (lb_history_has_moved(history, d->flow.conn.word) && lb_retry_find_other(env, d, LB_RESORT_STANDBY))
+		return LB_RETRY_MOVES;
+	return lb_retry_find_other(env, d, LB_RESORT_ALL) ? LB_RETRY_MOVES : LB_RETRY_LEAVES;
 }
 
 /*
@@ -240,9 +276,9 @@ lb_cold int lb_retry_judge(struct lb_env *env, struct lb_directed *d)
 		return LB_RETRY_STAYS;
 	if (!lb_retry_is_allowed(env, d->flow.conn.word, d->history))
 		return LB_RETRY_STAYS;
-	if (d->flow.conn.word & LB_CONN_AWAITED) /* one lost SYN is likelier than an ejected server's return */
-		return lb_retry_find_other(env, d, LB_RESORT_ACTIVE) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
-	return lb_retry_find_other(env, d, LB_RESORT_EJECTED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
+	if (d->flow.conn.word & LB_CONN_AWAITED) /* one lost SYN is no reason for an ejected server or a backup */
+		return lb_retry_find_other(env, d, LB_RESORT_FAILED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
+	return lb_retry_find_other(env, d, LB_RESORT_ALL) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
 }
 
 /* After LB_RETRY_MOVES, once this CPU has removed the client's entry. */

@@ -91,4 +91,10 @@ struct outlier_claim {
 /* Sorts one service's claims, and returns how many of the first are ejected: the earliest, and at most half of the
  * `serving` backends, among which the claimants count. */
 size_t outlier_grant(struct outlier_claim *claims, size_t count, size_t serving);
+
+/* May it be ejected beyond that half, unless it is the last one? Silence may come from overload, which ejections would worsen. */
+static inline bool outlier_bears_no_load(const struct outlier *o, struct outlier_policy policy)
+{
+	return policy.is_default && o->cause == OUTLIER_REFUSES;
+}
 #endif

@@ -6,6 +6,7 @@ waits are held to the manual's bounds, and HAProxy is the control. tests/unit/lb
 """
 import collections
 import contextlib
+import json
 import os
 import time
 import unittest
@@ -188,6 +189,33 @@ class StaticTest(FailingServers, unittest.TestCase):
         if IS_LONG:
             self.assertLess(time.monotonic() - began, 1)
 
+    def test_all_refuse_behind_a_router_that_draws_ports(self):
+        rule = f"{'ip6' if ':' in self.address else 'ip'} daddr {self.address} masquerade fully-random"
+        with self.changed(check={"type": "none"}):
+            self.wait_served(self.address, port=self.port, within=START_S)
+            self.lab.router.run(f"nft 'table inet test {{ chain out {{ type nat hook postrouting priority srcnat; {rule}; }}; }}'")
+            self.addCleanup(self.lab.router.run, "nft delete table inet test")
+            for server in self.farm.servers:
+                server.programs.kill()
+            self.assertRaises(ConnectionRefusedError, connect, self.client, self.address, self.port)
+
+    def test_backup_and_its_primary_restart_in_turn(self):
+        primary, backup = self.mesh["services"][0]["backends"]
+        with self.changed(backends=[primary, backup | {"backup": True}]):
+            wait_for(lambda: self.states() == ["active", "standby"], START_S, "the backup stands by")
+            with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
+                self.restart_all()
+        self.judge(arrivals)
+
+    def test_servers_that_refuse_are_ejected_down_to_the_last(self):
+        backends = self.mesh["services"][0]["backends"]
+        closed = [backends[0] | {"name": f"closed-{port}", "port": port} for port in (81, 82)]
+        with self.changed(backends=[*backends, *closed], check={"type": "none"}), Arrivals(self.client, self.address, self.port, RATE):
+            for server in self.farm.servers:
+                server.programs.kill()
+            wait_for(lambda: sorted(row["state"] for row in json.loads(self.node.fairlead("backends", "--json")))
+                     == ["active", *["ejected"] * 3], WAIT_S, "one server is left")
+
     def test_control_without_retries_fails(self):
         with self.changed(retries=0, eject="off"), self.clients() as arrivals:
             self.kill(self.one)
@@ -251,6 +279,7 @@ class ClusterTest(FailingServers, unittest.TestCase):
             ejected = time.monotonic()
             time.sleep(3)  # several probes, and checks that pass
             self.assertEqual(self.states()[0], "ejected")
+            self.assertIn("is ejected", self.serving_node().fairlead("doctor", check=False))
             self.assertEqual([each for each in arrivals.all if each.began > ejected and each.repeated_syn], [])
         self.judge(arrivals)
 

@@ -38,6 +38,21 @@ static void say_failed(json_t *all, const struct facts *f, const struct server_r
 		     row->check->health.reason);
 }
 
+static bool is_ejected(const struct facts *f, const struct server_row *row)
+{
+	(void)f;
+	return strcmp(row->state, "ejected") == 0;
+}
+
+static void say_ejected(json_t *all, const struct facts *f, const struct server_row *row)
+{
+	(void)f;
+	findings_add(all, FINDING_WARNING, "health",
+		     "%s: server %s is ejected, because it fails connections; see that it runs, and admits the traffic's source",
+		     row->service, row->name);
+	findings_cure(all, "fairlead backends --service %s", row->service);
+}
+
 static bool is_silent(const struct facts *f, const struct server_row *row)
 {
 	return row->usable && f->handshakes && f->handshakes[row->id].stalled && !f->handshakes[row->id].answered;
@@ -87,7 +102,11 @@ static void say_ports(json_t *all, const struct facts *f, const struct server_ro
 static const struct rule {
 	bool (*applies)(const struct facts *f, const struct server_row *row);
 	void (*say)(json_t *all, const struct facts *f, const struct server_row *row);
-} rules[] = {{lacks_route, say_route}, {has_failed, say_failed}, {is_silent, say_silent}, {lacks_ports, say_ports}};
+} rules[] = {{lacks_route, say_route},
+	     {has_failed, say_failed},
+	     {is_ejected, say_ejected},
+	     {is_silent, say_silent},
+	     {lacks_ports, say_ports}};
 
 static void judge_servers(json_t *all, const struct facts *f, const struct rule *rule)
 {

@@ -2,7 +2,7 @@
 #include "tests/unit/lbtables/director/retries.h"
 
 enum { SERVERS_MAX = 5, MS = 1000 * 1000, HANDSHAKES_A_SERVICE = 40, CLIENTS = 6, PORTS = 3, SYNS_MAX = 12 };
-enum { LONGEST_WAIT_MS = 3500, EJECTION_MS = 700 };
+enum { LONGEST_WAIT_MS = 3500, EJECTION_MS = 700, FIRST_MASKED_PORT = 0xc000, MASKED_SYNS_MAX = 6 };
 
 enum health { WELL, REFUSES, REJECTS, SILENT, HEALTHS };
 
@@ -14,7 +14,8 @@ struct world {
 	struct director_service service;
 	enum health health[SERVERS_MAX];
 	uint32_t bound[CLIENTS]; /* one more than the server's index; 0: none */
-	bool ejects;             /* the daemon runs */
+	uint16_t masked_port;
+	bool ejects; /* the daemon runs */
 };
 
 struct handshake {
@@ -22,6 +23,7 @@ struct handshake {
 	uint32_t client, first, syns;
 	bool has_data;
 	bool is_quick;   /* it repeats its first SYN at once after a stray ACK, as Linux does */
+	bool is_masked;  /* its router gives it another port after it has reset a stray ACK */
 	uint32_t reader; /* as bound: the server that may have read the data */
 	uint64_t began_ns;
 };
@@ -75,7 +77,7 @@ static struct outcome send_frame(struct world *w, struct packet *p, bool from_no
 }
 
 /* The server's answer to the SYN that it has got, as its client sees it. */
-static enum result answer(struct world *w, const struct handshake *h, const struct outcome *request, struct packet *syn)
+static enum result answer(struct world *w, struct handshake *h, const struct outcome *request, struct packet *syn)
 {
 	const enum health health = w->health[index_of(request)];
 	const uint32_t next = get32(packet_at(syn, 38)) + 1;
@@ -100,6 +102,8 @@ static enum result answer(struct world *w, const struct handshake *h, const stru
 		build(&p, h->tuple, TCP_RST, get32(packet_at(&p, 42)), 0, 0);
 		if (below(w, 4))
 			bed_send(w->bed, &p, false);
+		if (h->is_masked)
+			h->tuple.sport = w->masked_port++ | FIRST_MASKED_PORT;
 		return STRAY;
 	}
 	BED_CHECK(get32(packet_at(&p, 42)) == h->first + 1);
@@ -188,7 +192,9 @@ static void judge(struct world *w, const struct handshake *h, enum result result
 	const bool is_held = h->reader || (w->service.balancing.affinity_s && !w->ejects);
 	const bool has_retries = retries_of(w);
 
-	if (all_refuse(w))
+	if (all_refuse(w) && h->is_masked)
+		BED_CHECK(result == REFUSED && h->syns <= MASKED_SYNS_MAX);
+	if (all_refuse(w) && !h->is_masked)
 		BED_CHECK(result == REFUSED && h->syns <= retries_of(w) + (w->service.balancing.affinity_s ? 2 : 1));
 	if (!count_failing(w))
 		BED_CHECK(result == CONNECTED && h->syns == 1);
@@ -222,6 +228,7 @@ static void shake_hands(struct world *w)
 			      .first = below(w, UINT32_MAX),
 			      .has_data = !below(w, 8),
 			      .is_quick = below(w, 4),
+			      .is_masked = all_refuse(w) && below(w, 2),
 			      .began_ns = w->bed->env.now_ns};
 	struct outcome request;
 	enum result result = send_syn(w, &h, &request);

@@ -138,6 +138,53 @@ static void writer_that_refuses_sends_no_client_to_its_backup(void **state)
 	}
 }
 
+/* The last of three servers is a backup. */
+static void serve_with_backup(void)
+{
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "111");
+	servers[3].backup = true;
+	apply();
+}
+
+/* Returns the number of the server that the SYN has reached. */
+static uint32_t refuse(uint32_t n)
+{
+	const struct outcome syn = bed_request(bed, client(n), TCP_SYN);
+
+	assert_true(bed_is_forwarded(&syn));
+	bed_reply(bed, &syn, TCP_RST | TCP_ACK);
+	return syn.server - BED_SERVER(0);
+}
+
+static void backup_is_the_last_resort(void **state)
+{
+	uint32_t first;
+
+	(void)state;
+	serve_with_backup();
+	first = refuse(1);
+	assert_int_equal(refuse(1), 3 - first);
+	assert_int_equal(server_of(client(1), TCP_SYN), 3);
+
+	servers[1].state = LB_SERVER_FAILED;
+	apply();
+	for (uint32_t syns = 1; syns <= 3; syns++) {
+		assert_int_equal(server_of(client(2), TCP_SYN), syns < 3 ? 2 : 3);
+		pass(2);
+	}
+}
+
+static void ejected_server_is_the_last_resort_of_its_backup(void **state)
+{
+	(void)state;
+	serve_with_backup();
+	servers[1].state = LB_SERVER_EJECTED;
+	servers[2].state = LB_SERVER_FAILED;
+	apply();
+	assert_int_equal(refuse(1), 3);
+	assert_int_equal(server_of(client(1), TCP_SYN), 1);
+}
+
 static void server_that_leaves_loses_its_connections(void **state)
 {
 	struct outcome seen;
@@ -206,6 +253,8 @@ int main(void)
 	    CASE(ejected_server_keeps_udp_and_its_share_goes_by_weight),
 	    CASE(one_server_has_the_role),
 	    CASE(writer_that_refuses_sends_no_client_to_its_backup),
+	    CASE(backup_is_the_last_resort),
+	    CASE(ejected_server_is_the_last_resort_of_its_backup),
 	    CASE(server_that_leaves_loses_its_connections),
 	    CASE(drain_waits_for_each_use),
 	};
