@@ -111,6 +111,8 @@ struct outlier_counts watched_count(struct watched *w, const struct dp_view *vie
 	w->has_totals = w->id && !(w->is_server ? dp_view_server_outcomes : dp_view_task_outcomes)(view, w->id, &now);
 	if (!w->has_totals)
 		return (struct outlier_counts){0};
+	if (w->policy.is_default && dp_view_tables(view)->director.servers[w->id].forward == LB_FORWARD_LOCAL)
+		now.attempts = now.answered + now.refused + now.unanswered; /* without those of one-way flows (lb_listener.h) */
 	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused, now.completed, false};
 	if (!had_totals || now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
 		return (struct outlier_counts){0};
