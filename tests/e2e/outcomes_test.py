@@ -41,7 +41,7 @@ class OutcomesTest(unittest.TestCase):
         cls.tasks = [cls.node.task(name) for name in ("good", "closed", "hung")]
         cls.mesh = cls.lab.mesh([{**cls.lab.service("tasks", TASKS, TARGET, cls.tasks), "scheduler": "rr"}])
         cls.mesh["services"].append(service("servers", SERVERS, TARGET, [cls.web1.backend(port=TARGET + i) for i in range(3)],
-                                            scheduler="rr"))
+                                            scheduler="rr", retries=0, eject="off"))
         for each in cls.mesh["services"]:
             each["families"] = ["ipv4", "ipv6"]
         cls.start()

@@ -284,12 +284,12 @@ static void open_controls(struct client *client, double now)
 	if (now < client->open_at[KIND_CONTROL])
 		return;
 	client->open_at[KIND_CONTROL] = now + kinds[KIND_CONTROL].opens_every_s;
-	for (uint8_t number = 1; number <= SERVERS_MAX; number++) {
+	for (uint32_t number = 1; number <= SERVERS_MAX; number++) {
 		struct control *control = &client->controls[number];
 
 		if (!control->server || control->is_open)
 			continue;
-		begin(client, KIND_CONTROL, control->server, LIFE_S)->first_answer.server = number;
+		begin(client, KIND_CONTROL, control->server, LIFE_S)->first_answer.server = (uint8_t)number;
 		control->is_open = true;
 	}
 }

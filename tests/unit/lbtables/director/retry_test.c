@@ -20,12 +20,12 @@ static void repeated_syn_leaves_a_failed_server(void **state)
 {
 	(void)state;
 	service.options.tries = 1;
-	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_GUE; forward++) {
+	for (uint32_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_GUE; forward++) {
 		uint32_t first;
 
 		if (forward == LB_FORWARD_LOCAL)
 			continue;
-		serve(BALANCING_MH, forward, "11");
+		serve(BALANCING_MH, (uint8_t)forward, "11");
 		first = server_of(client(1), TCP_SYN);
 		pass(1);
 		assert_int_equal(server_of(client(1), TCP_SYN), first);
@@ -53,8 +53,8 @@ static void late_answer_of_the_first_server_is_dropped(void **state)
 	struct outcome first, second;
 
 	(void)state;
-	for (uint8_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
-		serve(BALANCING_MH, forward, "11");
+	for (uint32_t forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
+		serve(BALANCING_MH, (uint8_t)forward, "11");
 		first = bed_request(bed, client(1), TCP_SYN);
 		pass(2);
 		second = bed_request(bed, client(1), TCP_SYN);
