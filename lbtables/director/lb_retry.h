@@ -158,13 +158,10 @@ lb_inline bool lb_history_has_moved(uint32_t history, uint64_t word)
  * connection whose client resets the stray ACK, and may give each repeated SYN another port. So this entry's key has the number in
  * place of the ports.
  */
-lb_cold uint32_t lb_retry_age_ms(struct lb_env *env, struct lb_directed *d)
+lb_inline uint32_t lb_retry_age_ms(struct lb_env *env, struct lb_directed *d)
 {
-	uint32_t now_ms;
+	const uint32_t now_ms = (uint32_t)(lb_env_now_ns(env) >> LB_MS_SHIFT);
 
-	if (!env || !d)
-		return 0;
-	now_ms = (uint32_t)(lb_env_now_ns(env) >> LB_MS_SHIFT);
 	lb_history_key(&d->flow.conn, &d->record.conn);
 	d->record.conn.ports = d->segment.numbers.ack;
 	if (lb_conn_find(env, &d->record))
