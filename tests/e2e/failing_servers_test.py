@@ -209,7 +209,7 @@ class StaticTest(FailingServers, unittest.TestCase):
 
     def test_servers_that_refuse_are_ejected_down_to_the_last(self):
         backends = self.mesh["services"][0]["backends"]
-        closed = [backends[0] | {"name": f"closed-{port}", "port": port} for port in (81, 82)]
+        closed = [backends[0] | {"port": port} for port in (81, 82)]
         with self.changed(backends=[*backends, *closed], check={"type": "none"}), Arrivals(self.client, self.address, self.port, RATE):
             for server in self.farm.servers:
                 server.programs.kill()
