@@ -259,7 +259,8 @@ static const char *check(const struct packet_bed *bed, const struct packet_case 
 		memcpy(in_ip + LB_IP_SADDR, &bed->tuples[flow], 12);
 	if (!has_right_tuple(c, ip, in_ip))
 		return "addresses and ports";
-	wrong = headers ? check_tunnel(run->frame + LB_AT_IP, run->length - LB_ETH_LEN, c->port == GUE) : NULL;
+	wrong =
+	    headers ? check_tunnel(run->frame + LB_AT_IP, ntohs(lb_load16(in_ip + LB_IP_TOTAL)) + headers, c->port == GUE) : NULL;
 	return wrong ? wrong : check_inner(ip, in_ip, s.length - LB_ETH_LEN);
 }
 

@@ -29,8 +29,8 @@ enum {
 	LB_SYN_SPAN = LB_PROXY6_LEN + UINT16_MAX, /* of the numbers that a refusal may acknowledge */
 };
 
-/* Without a history, a handshake's age stands for its retries. */
-enum { LB_MS_SHIFT = 20, LB_FIRST_TRY_MS = 500, LB_LAST_TRY_MS = 2500 };
+/* A SYN without a history may meet the same server again, and Linux sends its second one before the daemon can eject that. */
+enum { LB_QUICK_REFUSALS = 2 };
 
 /* Is this a server's reset of a SYN? A SYN-ACK before it may have been lost, or a forged handshake's. */
 lb_inline bool lb_is_refusal(uint64_t word, uint32_t tcp_flags)
@@ -154,23 +154,29 @@ lb_inline bool lb_history_has_moved(uint32_t history, uint64_t word)
 }
 
 /*
- * For a refusal without a history: about how many milliseconds ago the first one with its number came. A NAT router forgets a
- * connection whose client resets the stray ACK, and may give each repeated SYN another port. So this entry's key has the number in
- * place of the ports.
+ * Counts a refusal, and returns how many have had its number. A NAT router forgets a connection whose client resets the stray ACK,
+ * and may give each repeated SYN another port, which has no history. So this entry's key has the number in place of the ports.
  */
-lb_inline uint32_t lb_retry_age_ms(struct lb_env *env, struct lb_directed *d)
+lb_inline uint32_t lb_retry_count_refusal(struct lb_env *env, struct lb_directed *d)
 {
-	const uint32_t now_ms = (uint32_t)(lb_env_now_ns(env) >> LB_MS_SHIFT);
+	struct lb_conn *entry = &d->record.conn;
+	uint32_t count = 0;
 
-	lb_history_key(&d->flow.conn, &d->record.conn);
-	d->record.conn.ports = d->segment.numbers.ack;
-	if (lb_conn_find(env, &d->record))
-		return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_REFUSED ? now_ms - d->record.conn.numbers[0] : 0;
-	d->record.conn.numbers[0] = now_ms;
-	d->record.conn.numbers[1] = d->record.conn.to_ports = 0;
-	d->record.conn.word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
+	lb_history_key(&d->flow.conn, entry);
+	entry->ports = d->segment.numbers.ack;
+	if (lb_conn_find(env, &d->record)) {
+		if (d->flow.conn.word & LB_CONN_ABORTED) /* the frame comes a second time */
+			return entry->numbers[0];
+		if (lb_conn_idle(entry->word, d->now) < LB_TICKS_REFUSED)
+			count = entry->numbers[0];
+		if (!lb_conn_remove(env, d->record.index, entry->word))
+			return count;
+	}
+	entry->numbers[0] = count + 1;
+	entry->numbers[1] = entry->to_ports = 0;
+	entry->word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
 	lb_conn_insert(env, &d->record);
-	return 0;
+	return count + 1;
 }
 
 /*
@@ -181,7 +187,7 @@ lb_inline uint32_t lb_retry_age_ms(struct lb_env *env, struct lb_directed *d)
  */
 lb_cold int lb_retry_withholds(struct lb_env *env, struct lb_directed *d)
 {
-	uint32_t history, age_ms;
+	uint32_t history, refusals;
 
 	if (!env || !d)
 		return 0;
@@ -190,14 +196,14 @@ lb_cold int lb_retry_withholds(struct lb_env *env, struct lb_directed *d)
 		lb_failure_note(lb_env_state(env), lb_conn_server(d->flow.conn.word), lb_retry_port_be(&d->flow.conn), d->now);
 		return 0;
 	}
-	if (lb_history_has_moved(history, d->flow.conn.word))
-		return lb_retry_find_other(env, d, LB_RESORT_STANDBY);
-	if (!lb_retry_find_other(env, d, LB_RESORT_ALL))
+	if (!lb_retry_find_other(env, d, lb_history_has_moved(history, d->flow.conn.word) ? LB_RESORT_STANDBY : LB_RESORT_ALL))
 		return 0;
-	age_ms = history ? 0 : lb_retry_age_ms(env, d);
-	if (age_ms < LB_FIRST_TRY_MS)
+	refusals = lb_retry_count_refusal(env, d);
+	if (refusals <= LB_QUICK_REFUSALS)
 		return 1;
-	return age_ms < LB_LAST_TRY_MS && lb_retry_find_other(env, d, LB_RESORT_STANDBY);
+	if (!lb_retry_is_allowed(env, d->flow.conn.word, (refusals - LB_QUICK_REFUSALS) * LB_HISTORY_RETRY))
+		return 0;
+	return history || lb_retry_find_other(env, d, LB_RESORT_STANDBY);
 }
 
 /*

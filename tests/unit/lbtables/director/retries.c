@@ -2,7 +2,7 @@
 #include "tests/unit/lbtables/director/retries.h"
 
 enum { SERVERS_MAX = 5, MS = 1000 * 1000, HANDSHAKES_A_SERVICE = 40, CLIENTS = 6, PORTS = 3, SYNS_MAX = 12 };
-enum { LONGEST_WAIT_MS = 3500, EJECTION_MS = 700, FIRST_MASKED_PORT = 0xc000, MASKED_SYNS_MAX = 6 };
+enum { LONGEST_WAIT_MS = 3500, EJECTION_MS = 700, FIRST_MASKED_PORT = 0xc000 };
 
 enum health { WELL, REFUSES, REJECTS, SILENT, HEALTHS };
 
@@ -191,11 +191,10 @@ static void judge(struct world *w, const struct handshake *h, enum result result
 {
 	const bool is_held = h->reader || (w->service.balancing.affinity_s && !w->ejects);
 	const bool has_retries = retries_of(w);
+	const uint32_t further_syns = (w->service.balancing.affinity_s != 0) + (h->is_masked ? 1U + h->has_data : 0);
 
-	if (all_refuse(w) && h->is_masked)
-		BED_CHECK(result == REFUSED && h->syns <= MASKED_SYNS_MAX);
-	if (all_refuse(w) && !h->is_masked)
-		BED_CHECK(result == REFUSED && h->syns <= retries_of(w) + (w->service.balancing.affinity_s ? 2 : 1));
+	if (all_refuse(w))
+		BED_CHECK(result == REFUSED && h->syns <= 1 + retries_of(w) + further_syns);
 	if (!count_failing(w))
 		BED_CHECK(result == CONNECTED && h->syns == 1);
 	if (count_failing(w) == 1 && has_retries && !is_held)
