@@ -26,22 +26,12 @@ lb_cold uint32_t lb_direct_server_state(struct lb_env *env, uint64_t word)
 	return !server || lb_direct_is_cut_off(env, word) ? (uint32_t)LB_SERVER_DOWN : LB_ONCE(server->state);
 }
 
-/* Is it a half-closed connection with the PROXY header? A new flow could not pick it up, so its server judges a SYN. */
-lb_cold int lb_direct_outlives_syn(struct lb_env *env, uint64_t word)
-{
-	const uint64_t closing = word & LB_CONN_CLOSING;
-
-	if (!env || !(word & LB_CONN_ANSWERED) || (closing != LB_CONN_FIN_CLIENT && closing != LB_CONN_FIN_SERVER))
-		return 0;
-	return (lb_conn_options(env, word) & LB_POOL_PROXY) != 0;
-}
-
 /*
  * Does a client's packet begin a new flow, although it has one? lb_retry.h judges the SYNs of a handshake that its client has not
  * ended. A client's reset before any answer may have ended the server's earlier handshake on the source port, so the repeated SYN
  * keeps that port.
  */
-lb_inline bool lb_direct_is_over(struct lb_env *env, const struct lb_directed *d, uint32_t server_state)
+lb_inline bool lb_direct_is_over(struct lb_env *env, struct lb_directed *d, uint32_t server_state)
 {
 	const uint64_t word = d->flow.conn.word;
 	const bool keeps_port =
@@ -51,7 +41,7 @@ lb_inline bool lb_direct_is_over(struct lb_env *env, const struct lb_directed *d
 		return !lb_server_keeps_udp(server_state);
 	if (!d->opening)
 		return false;
-	if (server_state == LB_SERVER_ACTIVE && lb_direct_outlives_syn(env, word))
+	if (server_state == LB_SERVER_ACTIVE && lb_doubt_outlives_syn(env, d))
 		return false;
 	if (lb_conn_is_half_open(word))
 		return (word & LB_CONN_CLOSING) && !(word & LB_CONN_ABORTED) && !keeps_port;

@@ -241,7 +241,7 @@ lb_cold int lb_open_edit(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_direct
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 	if (d->segment.unstamps)
 		lb_segment_blank(&d->segment, d->segment.stamp_at, LB_TCP_STAMP_LEN);
-	if (proxies && !lb_proxy_open(env, d))
+	if (proxies && !lb_proxy_open(env, d, lb_probe_keeps_ports(d)))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_FLOWS);
 	return lb_segment_finish(env, hook, &d->segment) ? LB_DIRECT_EDIT : lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 }

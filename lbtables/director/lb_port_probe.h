@@ -218,17 +218,30 @@ lb_inline uint32_t lb_probe_draw(const struct lb_director *director, const struc
 	return range.first + (place < range.count ? place : place - range.count);
 }
 
+lb_inline uint32_t lb_probe_way_of(const struct lb_conn *flow)
+{
+	return lb_conn_server(flow->word) << 16 | lb_swap16((uint16_t)flow->to_ports);
+}
+
 /*
  * For a SYN that ends this connection of its client: the server and source port that the new one should have too, or 0.
  * A peer that takes over may still have the old copy, which then fits. It trusts no closed one that is older (lb_track.h).
  */
 lb_inline uint32_t lb_probe_last_of(const struct lb_director *director, const struct lb_conn *ended, uint32_t now)
 {
-	if ((ended->word & (LB_CONN_UDP | LB_CONN_ESTABLISHED)) != LB_CONN_ESTABLISHED || !LB_PEEK(director->awaits))
+	if ((ended->word & (LB_CONN_UDP | LB_CONN_ESTABLISHED)) != LB_CONN_ESTABLISHED)
 		return 0;
-	if (lb_conn_idle(ended->word, now) >= LB_TICKS_COPY)
+	if (!lb_conn_is_masqueraded(ended))
+		return lb_probe_way_of(ended);
+	if (!LB_PEEK(director->awaits) || lb_conn_idle(ended->word, now) >= LB_TICKS_COPY)
 		return 0;
-	return lb_conn_server(ended->word) << 16 | lb_swap16((uint16_t)ended->to_ports);
+	return lb_probe_way_of(ended);
+}
+
+/* Does the new flow reach that connection's server, with its client's own address and port? */
+lb_inline bool lb_probe_keeps_ports(const struct lb_directed *d)
+{
+	return d->last == lb_probe_way_of(&d->flow.conn) && !lb_conn_is_masqueraded(&d->flow.conn);
 }
 
 lb_inline void lb_probe_set_port(struct lb_directed *d, uint32_t port)

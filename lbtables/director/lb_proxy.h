@@ -17,7 +17,7 @@
  * first data, if it fits. Other segments pass as they are. If the server resets one, the node drops that reset, and sends the
  * header in place of the client's segments until the server has acknowledged it.
  *
- * A client must never write into the gap, because it could then name any address.
+ * A client must never write into the gap, because it could then name any address. lb_doubt.h goes on after the handshake.
  */
 #include "lbtables/director/lb_record.h"
 
@@ -33,14 +33,20 @@ lb_inline void lb_proxy_lower(struct lb_directed *d)
 	lb_segment_put(&d->segment, LB_TCP_SEQ, lb_segment_get(&d->segment, LB_TCP_SEQ) - lb_proxy_length(d->flow.conn.word));
 }
 
-/* For the SYN of a new flow. 0: the table is full. */
-lb_inline int lb_proxy_open(struct lb_env *env, struct lb_directed *d)
+/* For a new flow's SYN. succeeds: its server may still have the client's last connection (lb_doubt.h). 0: the table is full. */
+lb_inline int lb_proxy_open(struct lb_env *env, struct lb_directed *d, bool succeeds)
 {
+	const uint32_t first = lb_segment_get(&d->segment, LB_TCP_SEQ) + 1;
+	uint32_t former;
+
 	if (!lb_record_make(env, d))
 		return 0;
-	if (!lb_record_mark(env, d, LB_RECORD_FLAGS, 0))
+	former = d->record.conn.word & LB_CONN_ANSWERED ? d->record.conn.numbers[0] : first;
+	if (!lb_record_mark(env, d, LB_RECORD_FLAGS, succeeds ? LB_RECORD_ASKED : 0))
 		return 0;
-	lb_record_put(env, d, LB_RECORD_CLIENT, lb_segment_get(&d->segment, LB_TCP_SEQ) + 1);
+	if (succeeds)
+		lb_record_put(env, d, LB_RECORD_DETAIL, former);
+	lb_record_put(env, d, LB_RECORD_CLIENT, first);
 	lb_proxy_lower(d);
 	return 1;
 }
@@ -114,7 +120,16 @@ lb_inline bool lb_proxy_is_acked(struct lb_env *env, struct lb_directed *d)
  */
 lb_inline bool lb_proxy_outlives_syn(const struct lb_directed *d)
 {
-	return (d->record.conn.word & LB_CONN_ANSWERED) && lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED;
+	return (d->record.conn.word & (LB_CONN_ANSWERED | LB_RECORD_ASKED)) &&
+	       lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED;
+}
+
+/* Is it a copy of the SYN of a completed handshake? After a FIN, a server's conntrack would forget the connection. */
+lb_inline bool lb_proxy_is_late_syn(const struct lb_directed *d)
+{
+	if (!(d->record.conn.word & LB_RECORD_ACKED) || d->segment.numbers.seq + 1 != d->record.conn.numbers[0])
+		return false;
+	return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED;
 }
 
 /* For a SYN-ACK. Its number may change, as a cookie's does each minute, and the client takes the one that reaches it first. */
@@ -125,8 +140,10 @@ lb_inline void lb_proxy_note_answer(struct lb_env *env, struct lb_directed *d)
 
 	if (!lb_record_mark(env, d, 0, LB_CONN_ANSWERED) || (d->record.conn.word & LB_RECORD_ACKED))
 		return;
-	if (is_first) /* there is no window to keep yet */
+	if (is_first) {
 		lb_record_put(env, d, LB_RECORD_DETAIL, number);
+		d->state |= LB_CONN_AWAITED; /* an earlier reset from the client's side was not for this handshake */
+	}
 	lb_record_put(env, d, LB_RECORD_SERVER, number);
 }
 
@@ -143,10 +160,15 @@ lb_inline bool lb_proxy_takes_ack(struct lb_env *env, struct lb_directed *d)
 	return true;
 }
 
-/* Does the server's segment acknowledge the lowered SYN? Its client would reset that number. */
+/* Does the server's segment acknowledge the lowered SYN of d->record? Its client would reset that number. */
+lb_inline bool lb_proxy_acks_syn(const struct lb_directed *d)
+{
+	return d->segment.numbers.ack == d->record.conn.numbers[0] - lb_proxy_length(d->flow.conn.word);
+}
+
 lb_inline bool lb_proxy_is_at_gap(struct lb_env *env, struct lb_directed *d)
 {
-	return lb_record_find(env, d) && d->segment.numbers.ack == d->record.conn.numbers[0] - lb_proxy_length(d->flow.conn.word);
+	return lb_record_find(env, d) && lb_proxy_acks_syn(d);
 }
 
 /* May the header be put before the payload of d->segment? It allows for a change of the family. */
@@ -165,7 +187,7 @@ lb_inline bool lb_proxy_fits(struct lb_env *env, const struct lb_directed *d)
 /* For a valid segment of a client whose server has not acknowledged the header. */
 lb_cold int lb_proxy_supply(struct lb_env *env, struct lb_directed *d)
 {
-	uint32_t clear = LB_RECORD_TURNS, set = LB_RECORD_ACKED;
+	uint32_t set = LB_RECORD_ACKED;
 	bool is_first, is_whole, passes;
 	struct lb_segment *s;
 
@@ -179,9 +201,9 @@ lb_cold int lb_proxy_supply(struct lb_env *env, struct lb_directed *d)
 		return LB_DIRECT_LEAVE;
 	if (passes)
 		set |= LB_RECORD_EXPOSED;
-	else if (is_first && (d->record.conn.word & LB_RECORD_LACKING)) /* a retransmission: any later reset is the header's */
-		clear |= LB_RECORD_EXPOSED;
-	if (!lb_record_mark(env, d, clear, set))
+	else if (is_first && (d->record.conn.word & LB_RECORD_LACKING))
+		set |= LB_RECORD_RESENT;
+	if (!lb_record_mark(env, d, LB_RECORD_TURNS, set))
 		return LB_DIRECT_DROP;
 	lb_record_put(env, d, LB_RECORD_DETAIL, lb_load16(s->tcp + LB_TCP_WINDOW));
 	if (passes)
@@ -193,30 +215,16 @@ lb_cold int lb_proxy_supply(struct lb_env *env, struct lb_directed *d)
 	return lb_proxy_write(env, d) ? LB_DIRECT_EDIT : LB_DIRECT_DROP;
 }
 
+/* Is the segment's number beyond a first window and a FIN, while the server has acknowledged nothing but the SYN? */
+lb_inline bool lb_proxy_is_far(const struct lb_directed *d, enum lb_record_field sender)
+{
+	return (d->record.conn.word & LB_CONN_ANSWERED) && d->segment.numbers.seq - d->record.conn.numbers[sender] > UINT16_MAX + 1;
+}
+
 /*
- * For a client's segment on an established flow that has closed, while its record lasts. A SYN cookie could open that connection
- * again, and tolerates a number that is off by 3. So a reset stands until the server too has shown that it was a stray one.
+ * These are for a flow that is not established. They return enum lb_direct_action, and adjust d->state. LB_DIRECT_OPEN: the SYN
+ * needs a new flow.
  */
-lb_inline int lb_proxy_guard(struct lb_env *env, struct lb_directed *d)
-{
-	const struct lb_numbers *n = &d->segment.numbers;
-
-	if (n->payload && d->record.conn.numbers[0] - 1 - n->seq < LB_PROXY6_LEN + 4)
-		return LB_DIRECT_DROP;
-	if ((d->flow.conn.word & LB_CONN_RESET) && (d->state & LB_CONN_ESTABLISHED))
-		lb_record_mark(env, d, 0, LB_RECORD_DISOWNED);
-	d->state &= ~(uint32_t)LB_CONN_ESTABLISHED;
-	return LB_DIRECT_TO_SERVER;
-}
-
-/* Is the client's number beyond a SYN-ACK's window and a FIN, while the server has acknowledged nothing else? */
-lb_inline bool lb_proxy_is_far(const struct lb_directed *d)
-{
-	return (d->flow.conn.word & (LB_CONN_ANSWERED | LB_CONN_ESTABLISHED)) == LB_CONN_ANSWERED &&
-	       d->segment.numbers.seq - d->record.conn.numbers[0] > UINT16_MAX + 1;
-}
-
-/* These return enum lb_direct_action, and adjust d->state. LB_DIRECT_OPEN: the SYN needs a new flow. */
 lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 {
 	const struct lb_numbers *n;
@@ -227,22 +235,17 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 		return LB_DIRECT_DROP;
 	n = &d->segment.numbers;
 	known = lb_record_find(env, d);
-	if (n->flags & LB_TCP_RST) {
-		if (known && lb_proxy_is_far(d))
-			return LB_DIRECT_DROP;
-		if (known && (d->record.conn.word & LB_RECORD_DISOWNED))
-			lb_record_mark(env, d, LB_RECORD_DISOWNED, 0);
-		return LB_DIRECT_TO_SERVER;
-	}
+	if (n->flags & LB_TCP_RST)
+		return known && lb_proxy_is_far(d, LB_RECORD_CLIENT) ? LB_DIRECT_DROP : LB_DIRECT_TO_SERVER;
 	first = d->record.conn.numbers[0];
 	if (d->opening) {
-		if (!(d->flow.conn.word & LB_CONN_ESTABLISHED) && (!known || n->seq + 1 != first))
+		if (!known || n->seq + 1 != first)
 			return known && lb_proxy_outlives_syn(d) ? LB_DIRECT_DROP : LB_DIRECT_OPEN;
+		if ((d->flow.conn.word & LB_CONN_FINS) && lb_proxy_is_late_syn(d))
+			return LB_DIRECT_DROP;
 		lb_proxy_lower(d);
 		return LB_DIRECT_EDIT;
 	}
-	if (d->flow.conn.word & LB_CONN_ESTABLISHED)
-		return known ? lb_proxy_guard(env, d) : LB_DIRECT_TO_SERVER;
 	if (!known)
 		return LB_DIRECT_RESET;
 	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (n->flags & LB_TCP_SYN))
@@ -257,32 +260,12 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 }
 
 /*
- * For a SYN-ACK on an established flow. Unless it is a late one, the server has lost the connection, and the client has sent
- * another SYN. That one has no record, so it must come again for a new flow.
+ * The node drops the server's segment, and the client's next one brings the header. One more reset may be a late answer to an
+ * exposed segment, and any after that is the header's.
  */
-lb_inline int lb_proxy_reopened(struct lb_env *env, struct lb_directed *d)
-{
-	if (lb_record_find(env, d) && d->segment.numbers.seq + 1 == d->record.conn.numbers[1])
-		return LB_DIRECT_DROP;
-	d->state |= LB_CONN_RESET; /* which the client's next ACK undoes, if the SYN-ACK was a stray one */
-	lb_segment_make_stray(&d->segment);
-	return LB_DIRECT_EDIT;
-}
-
-/* For the server's other segments on such a flow. It undoes a reset that the client has disowned. */
-lb_inline int lb_proxy_revive(struct lb_env *env, struct lb_directed *d)
-{
-	if (!(d->flow.conn.word & LB_CONN_RESET) || (d->segment.numbers.flags & LB_TCP_RST))
-		return LB_DIRECT_TO_CLIENT;
-	if (lb_record_find(env, d) && (d->record.conn.word & LB_RECORD_DISOWNED) && lb_record_mark(env, d, LB_RECORD_DISOWNED, 0))
-		d->state |= LB_CONN_ESTABLISHED;
-	return LB_DIRECT_TO_CLIENT;
-}
-
-/* The node drops the server's segment, and the client's next one brings the header. */
 lb_inline int lb_proxy_await_client(struct lb_env *env, struct lb_directed *d)
 {
-	lb_record_mark(env, d, 0, LB_RECORD_LACKING);
+	lb_record_mark(env, d, d->record.conn.word & LB_RECORD_RESENT ? LB_RECORD_EXPOSED : 0, LB_RECORD_LACKING);
 	return LB_DIRECT_DROP;
 }
 
@@ -305,8 +288,6 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 		return LB_DIRECT_TO_CLIENT;
 	s = &d->segment;
 	flags = s->numbers.flags;
-	if (d->flow.conn.word & LB_CONN_ESTABLISHED)
-		return flags & LB_TCP_SYN ? lb_proxy_reopened(env, d) : lb_proxy_revive(env, d);
 	if (!lb_record_find(env, d))
 		return flags & LB_TCP_RST ? LB_DIRECT_TO_CLIENT : LB_DIRECT_DROP;
 	if (!(flags & LB_TCP_ACK)) {
@@ -315,7 +296,7 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 		return d->record.conn.word & LB_RECORD_EXPOSED ? lb_proxy_await_client(env, d) : LB_DIRECT_TO_CLIENT;
 	}
 	first = d->record.conn.numbers[0];
-	at_gap = s->numbers.ack == first - lb_proxy_length(d->flow.conn.word);
+	at_gap = lb_proxy_acks_syn(d);
 	if (at_gap && (flags & (LB_TCP_SYN | LB_TCP_RST))) {
 		if (flags & LB_TCP_SYN)
 			lb_proxy_note_answer(env, d);
@@ -323,7 +304,9 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 		return LB_DIRECT_EDIT;
 	}
 	if (flags & LB_TCP_RST)
-		return LB_DIRECT_TO_CLIENT;
+		return lb_proxy_is_far(d, LB_RECORD_SERVER) ? LB_DIRECT_SKIP : LB_DIRECT_TO_CLIENT;
+	if (!(d->record.conn.word & LB_CONN_ANSWERED)) /* the server has another connection, which the client is to reset */
+		return at_gap || (flags & LB_TCP_SYN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
 	if (at_gap && (d->flow.conn.word & LB_CONN_LOCAL)) /* its segment is on the way out */
 		return lb_proxy_await_client(env, d);
 	/* Each client's packet allows so many turns. A server that keeps refusing the header would loop otherwise. */

@@ -5,7 +5,7 @@
  * Records: entries of the flow table that hold the numbers of a PROXY handshake. They have the key of the source port's replies.
  *
  *   numbers[]   the client's and the server's first numbers after the SYN
- *   to_ports    the client's window
+ *   to_ports    the client's window. Until its ACK, the first SYN-ACK's number. Before that, the last connection's numbers[0]
  *   word        how far the handshake is, and the turns
  *
  * A record stays when the next flow takes the port, and that flow writes into it again. Each direction writes only its own
@@ -21,9 +21,12 @@ enum {
 	LB_RECORD_ACKED = 1 << 19,    /* the client has completed its handshake */
 	LB_RECORD_EXPOSED = 1 << 20,  /* a segment has passed without the header */
 	LB_RECORD_LACKING = 1 << 21,  /* the server has shown that it lacks the header, and could not be sent it at once */
-	LB_RECORD_DISOWNED = 1 << 22, /* the client has gone on after a reset from its side */
-	LB_RECORD_FLAGS =
-	    LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ACKED | LB_RECORD_EXPOSED | LB_RECORD_LACKING | LB_RECORD_DISOWNED,
+	LB_RECORD_DISOWNED = 1 << 22, /* the client has gone on after a reset or a SYN from its side */
+	LB_RECORD_ASKED = 1 << 23,    /* a SYN has come for the established connection, and the server has not accepted it */
+	LB_RECORD_RESENT = 1 << 24,   /* the header has gone again since LB_RECORD_LACKING */
+	LB_RECORD_DOUBTS = LB_RECORD_DISOWNED | LB_RECORD_ASKED,
+	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ACKED | LB_RECORD_EXPOSED | LB_RECORD_LACKING |
+			  LB_RECORD_RESENT | LB_RECORD_DOUBTS,
 };
 
 /* Looks up the record for d->flow's source port. True: it is in d->record, and has not expired. */

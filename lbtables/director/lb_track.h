@@ -3,6 +3,7 @@
 #define FL_LBTABLES_DIRECTOR_LB_TRACK_H
 /* Follows a flow that has been found: its state, and the numbers of its handshake and its close. */
 #include "lbtables/director/lb_defer.h"
+#include "lbtables/director/lb_doubt.h"
 #include "lbtables/director/lb_note.h"
 #include "lbtables/director/lb_open.h"
 #include "lbtables/director/lb_refusal.h"
@@ -213,6 +214,12 @@ lb_inline int lb_track_numbers(struct lb_env *env, struct lb_directed *d, bool r
 	int action = reply ? LB_DIRECT_TO_CLIENT : LB_DIRECT_TO_SERVER;
 
 	d->reason = LB_REASON_DROP_SERVER_STALE;
+	if (options & LB_POOL_PROXY) {
+		const int judged = reply ? lb_doubt_reply(env, d) : lb_doubt_request(env, d);
+
+		if (judged != LB_DIRECT_TRACK)
+			return judged;
+	}
 	if (!(d->flow.conn.word & LB_CONN_ANSWERED)) {
 		if (reply && !(d->segment.numbers.flags & (LB_TCP_SYN | LB_TCP_RST)))
 			return (options & LB_POOL_PROXY) && lb_proxy_is_at_gap(env, d) ? LB_DIRECT_DROP

@@ -26,7 +26,8 @@ FIN, SYN, RST, PSH, ACK = 1, 2, 4, 8, 16
 FROM_CLIENT, TO_SERVER, FROM_SERVER, TO_CLIENT = LEGS = "client>node", "node>server", "server>node", "node>client"
 PROXY_SIGNATURE = b"\r\n\r\n\0\r\nQUIT\n"
 FAR = 1 << 30  # outside any window
-STRAYS = ("far reset", "old SYN", "new SYN", "SYN again", "ACK of the future", "ACK of the past", "far ACK")
+SYN_SHIFTS = {"old SYN": -100_000, "new SYN": 100_000, "SYN again": 0}
+STRAYS = ("far reset", *SYN_SHIFTS, "ACK of the future", "ACK of the past", "far ACK")
 
 
 class Segment:
@@ -76,8 +77,8 @@ class Segment:
         """One of STRAYS, as if from this segment's sender. syn: that one's first SYN."""
         if name == "far reset":
             return self.forge(RST | self.flags & ACK, self.seq + FAR, self.ack)
-        if "SYN" in name:
-            return syn.forge(syn.flags, syn.seq + {"old SYN": -100_000, "new SYN": 100_000, "SYN again": 0}[name], syn.ack)
+        if name in SYN_SHIFTS:
+            return syn.forge(syn.flags, syn.seq + SYN_SHIFTS[name], syn.ack)
         if name == "far ACK":
             return self.forge(ACK, self.seq + FAR, self.ack)
         return self.forge(ACK, self.seq + bool(self.flags & SYN), self.ack + (FAR if name == "ACK of the future" else -FAR))
@@ -102,12 +103,27 @@ class Fault:
 
 
 class Path:
-    """What happens to one connection. on_syn_ack() is called before the client gets one."""
+    """
+    What happens to one connection. on_syn_ack() is called before the client gets one.
+
+    reopenings   for each client's SYN that has followed a FIN or a reset: the set of those, as (leg, flag)
+    outlived     the same for the SYNs after which data or a FIN still went on
+    """
 
     def __init__(self, faults, on_syn_ack):
         self.faults, self.on_syn_ack = faults, on_syn_ack
         self.struck, self.events = 0, []
-        self._counts, self._syns = collections.Counter(), {}
+        self.reopenings, self.outlived = set(), set()
+        self._counts, self._syns, self._ends = collections.Counter(), {}, set()
+
+    def note_sent(self, leg, segment):
+        if leg not in (FROM_CLIENT, TO_CLIENT):
+            return
+        self._ends |= {(leg, flag) for flag in (FIN, RST) if segment.flags & flag}
+        if segment.kind == "SYN" and leg == FROM_CLIENT and self._ends:
+            self.reopenings.add(frozenset(self._ends))
+        if segment.kind in ("data", "FIN"):
+            self.outlived |= self.reopenings
 
     def cross(self, leg, segment):
         """Returns [(delay, frame)]."""
@@ -170,20 +186,25 @@ class Mangler:
     def _relay(self, source, sink, request_leg, reply_leg):
         with contextlib.suppress(BlockingIOError):
             for _ in range(256):
-                for delay_s, frame in self._mangle(os.read(source, 65536), request_leg, reply_leg):
-                    if delay_s > 0:
-                        asyncio.get_running_loop().call_later(delay_s, self._send, sink, frame)
-                    else:
-                        self._send(sink, frame)
+                self._mangle(os.read(source, 65536), sink, request_leg, reply_leg)
 
-    def _mangle(self, frame, request_leg, reply_leg):
+    def _mangle(self, frame, sink, request_leg, reply_leg):
         if Segment.is_tcp(frame):
             segment = Segment(frame)
             for leg, port in ((request_leg, segment.port), (reply_leg, segment.source_port)):
                 if port in self.paths:
-                    return self.paths[port].cross(leg, segment)
-        return [(0, frame)]
+                    self._cross(self.paths[port], leg, segment, sink)
+                    return
+        os.write(sink, frame)
 
-    def _send(self, end, frame):
-        if end in self._ends:
-            os.write(end, frame)
+    def _cross(self, path, leg, segment, sink):
+        def send(frame):
+            if sink in self._ends:
+                path.note_sent(leg, Segment(frame))
+                os.write(sink, frame)
+
+        for delay_s, frame in path.cross(leg, segment):
+            if delay_s > 0:
+                asyncio.get_running_loop().call_later(delay_s, send, frame)
+            else:
+                send(frame)

@@ -7,12 +7,13 @@ import random
 import socket
 import struct
 
-from mangler import FROM_CLIENT, FROM_SERVER, LEGS, PROXY_SIGNATURE, STRAYS, TO_SERVER, Fault, Path
+from mangler import FROM_CLIENT, FROM_SERVER, LEGS, PROXY_SIGNATURE, STRAYS, SYN_SHIFTS, TO_SERVER, Fault, Path
 from support import RESET_AT_CLOSE, any_address, inside, make_socket
 from lab.servers import VIP, VIP6
 
 MTU, KEPT_MAX, IPV6_GROWTH = 1500, 1400, 20  # lb_proxy_fits
 GREETING, BACKLOG = b"220 ready\r\n", 1
+TCP_CLOSE = 7  # of tcp_info
 NO_DELAY = (socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
 
@@ -61,6 +62,24 @@ def draw_fault(chance, legs):
     return Fault(leg, kind, nth, action, chance.choice({"lose": (0,), "delay": (0.05, 0.05, 0.4), "repeat": (0, 0.05, 0.4)}[action]))
 
 
+def draw_false_end(chance, legs):
+    """A stray segment that seems to end the connection, and a stray SYN that seems to begin the client's next one."""
+    leg = chance.choice([leg for leg in (FROM_CLIENT, FROM_CLIENT, FROM_SERVER) if leg in legs])
+    action = "far reset" if leg == FROM_CLIENT else chance.choice(("far reset", "new SYN"))
+    places = (("ACK", 0), ("data", 0), ("ACK", 1), ("data", 1))
+    first = chance.randrange(len(places))
+    second = chance.choice((first, chance.randrange(first, len(places))))
+    return [Fault(leg, *places[first], action, chance.choice((-1, 0))),
+            Fault(FROM_CLIENT, *places[second], chance.choice(list(SYN_SHIFTS)), chance.choice((-1, 0)))]
+
+
+def draw_faults(chance, legs):
+    faults = [draw_fault(chance, legs) for _ in range(chance.choice((0, 1, 1, 2, 2, 3, 4)))]
+    if chance.random() < 0.2:
+        faults += draw_false_end(chance, legs)
+    return tuple(faults)
+
+
 def draw_writes(chance, is_ipv6, has_timestamps):
     mss = MTU - (60 if is_ipv6 else 40) - (12 if has_timestamps else 0)
     fitting = mss - IPV6_GROWTH - (52 if is_ipv6 else 28)
@@ -78,8 +97,7 @@ def draw_case(seed, number, ways):
     opening = chance.choice(("client", "client", "in ACK", "deferred", "server", "both") if writes else ("client", "server", "both"))
     legs = [leg for leg in LEGS if way.forward != "local" or leg not in (TO_SERVER, FROM_SERVER)]
     return Case(way, VIP6 if is_ipv6 else VIP, has_timestamps, opening, writes, chance.choice((10, 3000)),
-                chance.choice(("", "", "client", "server")), chance.choice((0, 0, 0, 0.1, 0.5)),
-                tuple(draw_fault(chance, legs) for _ in range(chance.choice((0, 1, 1, 2, 2, 3, 4)))))
+                chance.choice(("", "", "client", "server")), chance.choice((0, 0, 0, 0.1, 0.5)), draw_faults(chance, legs))
 
 
 class Connection:
@@ -89,7 +107,7 @@ class Connection:
         self.case, self.port, self.path = case, port, Path(case.faults, self._fill_queue)
         self.request, self.answer = (random.Random(size).randbytes(size) for size in (sum(case.writes), case.answer_size))
         self.streams, self.heard, self.errors = [], bytearray(), []
-        self._sockets, self._tasks = contextlib.ExitStack(), []
+        self._sockets, self._tasks, self._served = contextlib.ExitStack(), [], []
         self._client = self._own(make_socket(client, address=any_address(case.frontend), options=[NO_DELAY]))
         self._listener = self._own(make_socket(server, port=port, address="::", options=[NO_DELAY]))
         self._fillers = [self._own(inside(server, socket.socket)) for _ in range(BACKLOG + 1 if case.full_s else 0)]
@@ -104,6 +122,12 @@ class Connection:
     @property
     def is_delivered(self):
         return self.heard == self._greeting + self.answer and self.header + self.request in self.streams
+
+    @property
+    def is_closed(self):
+        """Have both ends had their FINs acknowledged?"""
+        states = {made.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 1)[0] for made in (self._client, *self._served)}
+        return states == {TCP_CLOSE} and not self.errors
 
     @property
     def has_wrong_bytes(self):
@@ -179,6 +203,7 @@ class Connection:
             made, peer = await asyncio.get_running_loop().sock_accept(self._listener)
             self._own(made)
             if peer[0] != "::ffff:127.0.0.1":
+                self._served.append(made)
                 self.streams.append(bytearray())
                 self._spawn("server", self._serve(made, self.streams[-1]))
 

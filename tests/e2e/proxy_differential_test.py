@@ -78,6 +78,9 @@ class Differential:
             await asyncio.sleep(0.1)
         is_witness = plain.is_delivered
         await asyncio.sleep(LATE_S)  # a late copy could open the connection again
+        # A SYN after a FIN or a reset ends most plain connections too, so one that had only delivered before it shows nothing.
+        if proxied.path.reopenings and not proxied.is_delivered:
+            is_witness = is_witness and plain.is_closed and proxied.path.reopenings <= plain.path.outlived
         await plain.close()
         await proxied.close()
         return is_witness

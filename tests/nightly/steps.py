@@ -42,6 +42,7 @@ STEPS = [
     Step("director/loans", f"{DIRECTOR}/test_director_loans_history", times=10),
     Step("director/site", f"FL_SECONDS=70 {DIRECTOR}/test_director_site"),
     Step("director/leases", f"FL_ROUNDS=50 {DIRECTOR}/test_director_leases"),
+    Step("director/proxy", f"FL_ROUNDS=300000 {DIRECTOR}/test_director_proxy"),
     Step("director/abandoned", f"FL_SECONDS=3600 {DIRECTOR}/test_director_abandoned"),
     Step("director/race", f"FL_STEPS=20000000 {DIRECTOR}/test_director_race"),
     Step("director/preemption", f"FL_STEPS=1000000 {DIRECTOR}/test_director_preemption", times=20),

@@ -186,8 +186,12 @@ static const char *compare_frames(const struct outcome *o, struct packet *want, 
 
 	if (o->action == LB_DIRECT_CUT || (o->action == LB_DIRECT_SKIP && path != PATH_EGRESS))
 		return NULL;
-	if (o->action == LB_DIRECT_DROP)
-		return got->retval == (xdp ? XDP_DROP : path == PATH_EGRESS ? TC_ACT_STOLEN : TC_ACT_SHOT) ? NULL : "not dropped";
+	if (o->action == LB_DIRECT_DROP) {
+		const uint32_t dropped_at_tc = path == PATH_EGRESS ? TC_ACT_STOLEN : TC_ACT_SHOT;
+		const uint32_t dropped = xdp ? XDP_DROP : dropped_at_tc;
+
+		return got->retval == dropped ? NULL : "not dropped";
+	}
 	if (o->action == LB_DIRECT_RELAY)
 		return !xdp && got->retval == TC_ACT_REDIRECT && got->length == want->length ? NULL : "not relayed";
 	if (xdp ? stays || got->retval != XDP_TX : got->retval != (uint32_t)(stays ? TC_ACT_UNSPEC : TC_ACT_REDIRECT))

@@ -1,40 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* What clients share behind fullnat: source ports, IP IDs and the notes of fragments. And a client that forges a PROXY header. */
-#include "tests/unit/lbtables/director/cases.h"
+/* What clients share behind fullnat: source ports, IP IDs and the notes of fragments. */
+#include "tests/unit/lbtables/director/sent.h"
 
-enum { FIRST = 1000000, SERVER_FIRST = 7000000, HEADER = 28, LATER = 185 };
-
-struct sent {
-	struct outcome outcome;
-	uint32_t seq, ack, payload;
-	uint16_t id;
-	uint8_t flags;
-};
-
-static struct sent send_spec(struct packet_spec spec, uint32_t seq, uint32_t ack)
-{
-	struct packet p;
-	struct sent s;
-	uint8_t *ip;
-
-	packet_build(&p, &spec);
-	if (spec.proto == PROTO_TCP) {
-		put32(packet_at(&p, 38), seq);
-		put32(packet_at(&p, 42), ack);
-		l4_check_set(packet_at(&p, 14), l4_length(packet_at(&p, 14)));
-	}
-	s.outcome = bed_send(bed, &p, false);
-	ip = packet_at(&p, 14);
-	return (struct sent){s.outcome, get32(ip + 24), get32(ip + 28), l4_length(ip) - 20, get16(ip + 4), ip[33]};
-}
-
-static struct sent send_tcp(struct tuple t, uint8_t flags, uint32_t seq, uint32_t ack, uint16_t payload)
-{
-	struct packet_spec spec = bed_spec(t, flags);
-
-	spec.payload = payload;
-	return send_spec(spec, seq, ack);
-}
+enum { LATER = 185 };
 
 static struct sent send_udp(struct tuple t, uint16_t id, uint16_t fragment)
 {
@@ -44,12 +12,6 @@ static struct sent send_udp(struct tuple t, uint16_t id, uint16_t fragment)
 	spec.fragment = fragment;
 	spec.payload = 1000;
 	return send_spec(spec, 0, 0);
-}
-
-static void assert_dropped(struct sent s, uint8_t reason)
-{
-	assert_int_equal(s.outcome.action, LB_DIRECT_DROP);
-	assert_int_equal(s.outcome.reason, reason);
 }
 
 static void serve_ports(const char *weights, uint16_t ports)
@@ -339,62 +301,6 @@ static void note_of_a_fragment_ends(void **state)
 	}
 }
 
-/* Returns the server's tuple, after its SYN-ACK. */
-static struct tuple begin_with_proxy(int forward)
-{
-	struct tuple back;
-	struct sent syn;
-
-	service.options.flags = LB_POOL_PROXY;
-	serve(BALANCING_MH, (uint8_t)forward, "1");
-	syn = send_tcp(client(1), TCP_SYN, FIRST, 0, HEADER);
-	assert_int_equal(syn.seq, FIRST - HEADER);
-	assert_int_equal(syn.payload, 0);
-	back = tuple_reverse(syn.outcome.tuple);
-	assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1, 0, 1), LB_REASON_DROP_SERVER_STALE);
-	assert_int_equal(send_tcp(back, TCP_SYN | TCP_ACK, SERVER_FIRST, FIRST + 1 - HEADER, 0).ack, FIRST + 1);
-	return back;
-}
-
-static void client_cannot_write_the_header(void **state)
-{
-	(void)state;
-	for (int forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
-		const struct tuple back = begin_with_proxy(forward);
-		struct sent stray;
-
-		assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1 - HEADER, SERVER_FIRST + 1, HEADER),
-			       LB_REASON_DROP_SERVER_STALE);
-		assert_int_equal(send_tcp(client(1), TCP_ACK, FIRST + 1, SERVER_FIRST + 1, 0).payload, HEADER);
-		send_tcp(back, TCP_ACK, SERVER_FIRST + 1, FIRST + 1, 0);
-		/* Not by a new SYN on the open flow, nor by the server's cookie after a reset. */
-		assert_int_equal(send_tcp(client(1), TCP_SYN, 2 * FIRST, 0, 0).seq, 2 * FIRST - HEADER);
-		send_tcp(client(1), TCP_RST, FIRST + 1, 0, 0);
-		send_tcp(client(1), TCP_ACK, FIRST + 1, SERVER_FIRST + 1, 0);
-		assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1 - HEADER, SERVER_FIRST + 1, HEADER),
-			       LB_REASON_DROP_SERVER_STALE);
-		/* Nor does it learn the number of a handshake that such a SYN has begun. */
-		stray = send_tcp(back, TCP_SYN | TCP_ACK, 2 * SERVER_FIRST, 2 * FIRST + 1 - HEADER, 0);
-		assert_true(stray.flags == TCP_ACK && !stray.seq);
-		/* Nor by a second SYN that moves the gap, or as an unknown connection. */
-		assert_int_equal(begin_with_proxy(forward).dport, back.dport);
-		assert_int_not_equal(send_tcp(client(1), TCP_SYN, FIRST - HEADER, 0, 0).outcome.tuple.sport, back.dport);
-		assert_int_equal(send_tcp(client(2), TCP_ACK, FIRST, SERVER_FIRST, HEADER).outcome.action, LB_DIRECT_RESET);
-	}
-}
-
-static void server_that_refuses_the_header_gets_few(void **state)
-{
-	const struct tuple back = begin_with_proxy(LB_FORWARD_FULLNAT);
-	uint32_t turns = 0;
-
-	(void)state;
-	for (int i = 0; i < 100; i++)
-		turns += send_tcp(back, TCP_ACK, SERVER_FIRST + 1, FIRST + 1 - HEADER, 5).outcome.action == LB_DIRECT_TO_SERVER;
-	assert_in_range(turns, 2, 8);
-	assert_int_equal(send_tcp(back, TCP_RST | TCP_ACK, 0, FIRST + 1 - HEADER, 0).ack, FIRST + 1);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -412,8 +318,6 @@ int main(void)
 	    CASE(service_has_its_own_timeouts),
 	    CASE(clients_get_different_ip_ids),
 	    CASE(note_of_a_fragment_ends),
-	    CASE(client_cannot_write_the_header),
-	    CASE(server_that_refuses_the_header_gets_few),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
