@@ -2,7 +2,7 @@
 #ifndef FL_BPF_HAIRPIN_H
 #define FL_BPF_HAIRPIN_H
 /*
- * tc ingress on the loopback interface, while a UDP port or one with the PROXY protocol is published (lb_hairpin.h).
+ * tc ingress on the loopback interface, while a UDP port or one with LB_POOL_NEEDS_FLOWS is published (lb_hairpin.h).
  *
  *   request:  lo --translate--> flcut0 ===> flcut1 --> the entry path
  *   reply:    the reply path --> lo --translate--> the socket, or by the kernel's routes to a task
@@ -14,6 +14,12 @@ lb_inline struct lb_hairpin *lb_env_hairpin(struct lb_env *env, uint32_t slot)
 {
 	(void)env;
 	return FL_LOOKUP(fl_hairpins, slot);
+}
+
+lb_inline bool lb_env_directs(struct lb_env *env)
+{
+	(void)env;
+	return fl_directs;
 }
 
 /* UDP or TCP, or an ICMP error about it. */
@@ -52,7 +58,7 @@ lb_global int fl_hairpin_is_reply(struct __sk_buff *skb, uint32_t direct)
 
 	if (!config || !fl_hairpin_parse(skb, &p))
 		return 0;
-	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_has_proxy(&env, p.saddr_be, p.sport_be)))
+	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_takes_tcp(&env, p.saddr_be, p.sport_be)))
 		return 0;
 	if (direct && !p.fragment_later &&
 	    (lb_is_loopback(p.saddr_be) || !(lb_port_read(&env, lb_port_index(p.sport_be, true), p.saddr_be).flags & LB_PORT_DSR)))
@@ -106,7 +112,7 @@ lb_global int fl_hairpin_request(struct __sk_buff *skb)
 		return LB_HAIRPIN_LEAVE;
 	if (fl_directs && lb_hairpin_is_placed(&p))
 		return LB_HAIRPIN_LEAVE;
-	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_has_proxy(&env, p.daddr_be, p.dport_be)))
+	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_takes_tcp(&env, p.daddr_be, p.dport_be)))
 		return LB_HAIRPIN_LEAVE;
 	if (p.fragment_later) {
 		slot = lb_hairpin_find_fragment(&env, &p, LB_SIDE_HAIRPIN);

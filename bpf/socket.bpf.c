@@ -403,7 +403,7 @@ static __always_inline int fl_tell4(struct bpf_sock_addr *ctx)
 {
 	const struct fl_peer *peer = fl_asked(ctx, ctx->user_ip4);
 
-	if (fl_has_stand_in(ctx, ctx->user_ip4)) {
+	if (!(peer && fl_is_tcp(ctx)) && fl_has_stand_in(ctx, ctx->user_ip4)) {
 		ctx->user_ip4 = fl_stood_for(ctx, ctx->user_ip4);
 	} else if (peer) {
 		ctx->user_ip4 = peer->asked_be;
@@ -416,7 +416,7 @@ static __always_inline int fl_tell6(struct bpf_sock_addr *ctx)
 {
 	const struct fl_peer *peer = fl_is_mapped(ctx) || fl_is_tcp(ctx) ? fl_asked(ctx, ctx->user_ip6[3]) : 0;
 
-	if (fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
+	if (!(peer && fl_is_tcp(ctx)) && fl_is_mapped(ctx) && fl_has_stand_in(ctx, ctx->user_ip6[3])) {
 		ctx->user_ip6[3] = fl_stood_for(ctx, ctx->user_ip6[3]);
 	} else if (peer && peer->asked_six > 1) {
 		fl_tell_address6(ctx, peer->asked_six - 1);

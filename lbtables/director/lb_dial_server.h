@@ -141,14 +141,30 @@ lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dia
 	return LB_DIAL_CONNECT;
 }
 
-/* Only the entry path can give a connection its PROXY header, so such TCP takes the hairpin (lb_hairpin.h) as UDP does. */
-lb_inline bool lb_port_has_proxy(struct lb_env *env, struct lb_port port)
+/* The LB_POOL_* of the port's servers, or 0. */
+lb_inline uint32_t lb_port_options(struct lb_env *env, struct lb_port port)
 {
 	const struct lb_settings *settings =
 	    port.flags & LB_PORT_SERVERS ? lb_env_settings(env, port.ring) : (const struct lb_settings *)0;
 	const struct lb_pool *pool = settings ? lb_env_pool(env, settings->pool) : (const struct lb_pool *)0;
 
-	return pool && (LB_PEEK(pool->options) & LB_POOL_PROXY);
+	return pool ? LB_PEEK(pool->options) : 0;
+}
+
+/* For a TCP socket. The hairpin has only IPv4, and no way back from a task, so without a header those go straight to a server. */
+lb_cold int lb_dial_takes_hairpin(struct lb_env *env, const struct lb_dial *dial, uint64_t port_word)
+{
+	const union lb_port_word u = {.word = port_word};
+	const uint32_t options = env && dial ? lb_port_options(env, u.port) : 0;
+
+	if (!dial || !(options & LB_POOL_NEEDS_FLOWS))
+		return 0;
+	if (options & LB_POOL_PROXY)
+		return 1;
+	if (lb_ring_has_tasks(env, u.port.ring))
+		return 0;
+	return !dial->frontend6 ||
+	       lb_port_read(env, lb_port_index(dial->port_be, false), lb_dial_address(dial)).ring == u.port.ring;
 }
 
 /* lb_dial for both kinds of backend. directs: the node has the director's tables. */
@@ -161,8 +177,10 @@ lb_inline enum lb_dialled lb_dial_any(struct lb_env *env, const struct lb_dial *
 		return LB_DIAL_LEAVE;
 	if (dial->udp)
 		return directs && lb_dial_means_local_server(env, dial, port) ? LB_DIAL_LEAVE : lb_dial_udp(env, dial, peer);
-	if (directs && (port.flags & LB_PORT_SERVERS) && !lb_draws_task(env, port.ring, dial->socket))
-		return lb_port_has_proxy(env, port) ? lb_dial_udp(env, dial, peer) : lb_dial_server(env, dial, port, peer);
-	return lb_dial_task(env, dial, port, by_address, peer);
+	if (!directs || !(port.flags & LB_PORT_SERVERS) || lb_draws_task(env, port.ring, dial->socket))
+		return lb_dial_task(env, dial, port, by_address, peer);
+	if (lb_dial_takes_hairpin(env, dial, (union lb_port_word){.port = port}.word))
+		return lb_dial_udp(env, dial, peer);
+	return lb_dial_server(env, dial, port, peer);
 }
 #endif

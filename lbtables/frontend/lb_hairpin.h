@@ -4,7 +4,7 @@
 /*
  * Hairpin NAT: UDP from the node and its tasks to the node's own published ports. A UDP socket outlives backends and may
  * have many peers, so each datagram takes the entry path, with the node as its client. So does TCP to a service
- * with the PROXY protocol.
+ * with LB_POOL_NEEDS_FLOWS.
  *
  *   client:port --> 127.0.0.1, an own address or a stand-in (lb_socket.h)    on the loopback interface
  *   node:slot   --> frontend                                                 in the entry path
@@ -15,6 +15,7 @@
 #include "lbtables/director/lb_direct_write.h"
 
 lb_inline struct lb_hairpin *lb_env_hairpin(struct lb_env *env, uint32_t slot);
+lb_inline bool lb_env_directs(struct lb_env *env); /* has the node the director's tables? */
 
 /* The address that a destination stands for; 0: none of this node's. */
 lb_inline uint32_t lb_hairpin_asked(struct lb_env *env, const struct lb_config *config, uint32_t daddr_be)
@@ -50,12 +51,15 @@ lb_cold uint32_t lb_hairpin_frontend(struct lb_env *env, uint32_t daddr_be, uint
 enum lb_hairpin_verdict { LB_HAIRPIN_LEAVE, LB_HAIRPIN_TAKE, LB_HAIRPIN_DENY };
 
 /* Does TCP take the hairpin at this port? */
-lb_cold int lb_hairpin_has_proxy(struct lb_env *env, uint32_t daddr_be, uint32_t port_be)
+lb_cold int lb_hairpin_takes_tcp(struct lb_env *env, uint32_t daddr_be, uint32_t port_be)
 {
 	const uint32_t index = lb_port_index((uint16_t)port_be, false);
+	struct lb_port port;
 
-	return env && lb_port_word(env, index) &&
-	       lb_port_has_proxy(env, lb_port_read(env, index, lb_hairpin_frontend(env, daddr_be, port_be, false)));
+	if (!env || !lb_port_word(env, index))
+		return 0;
+	port = lb_port_read(env, index, lb_hairpin_frontend(env, daddr_be, port_be, false));
+	return (lb_port_options(env, port) & LB_POOL_NEEDS_FLOWS) != 0;
 }
 
 /* Has the director sent this packet to a program that listens on the service's address (lb_listener.h)? */
@@ -87,11 +91,32 @@ lb_cold int lb_hairpin_admit(struct lb_env *env, uint32_t saddr_be, uint32_t dad
 	return LB_HAIRPIN_TAKE;
 }
 
-/* A client's slot. A new client takes the candidate that has been idle for longest. */
+/* Has the slot's client an open TCP connection? */
+lb_cold int lb_hairpin_is_connected(struct lb_env *env, uint32_t at)
+{
+	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
+	const struct lb_hairpin *slot = config ? lb_env_hairpin(env, at) : (const struct lb_hairpin *)0;
+	struct lb_lookup flow = {.conn.word = LB_CONN_LIVE};
+	uint32_t daddr_be, port_be;
+
+	if (!config || !slot)
+		return 0;
+	daddr_be = (uint32_t)(slot->addrs >> 32);
+	port_be = slot->ports >> 16;
+	if (!lb_hairpin_takes_tcp(env, daddr_be, port_be))
+		return 0;
+	flow.conn.addrs = (uint64_t)lb_hairpin_frontend(env, daddr_be, port_be, false) << 32 | config->tunnel_be;
+	flow.conn.ports = port_be << 16 | lb_swap16((uint16_t)(LB_HAIRPIN_PORT_FIRST + at));
+	return lb_conn_find(env, &flow) && lb_conn_is_open(flow.conn.word);
+}
+
+enum { LB_HAIRPIN_NONE = LB_HAIRPIN_SLOTS };
+
+/* A client's slot. A new client takes the candidate that has been idle for longest. LB_HAIRPIN_NONE: each has a connection. */
 lb_cold uint32_t lb_hairpin_slot(struct lb_env *env, uint64_t addrs, uint32_t ports)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
-	uint32_t first, now, oldest = 0, longest = 0;
+	uint32_t first, now, oldest = LB_HAIRPIN_NONE, longest = 0;
 	struct lb_hairpin *slot;
 
 	if (!config)
@@ -101,7 +126,6 @@ lb_cold uint32_t lb_hairpin_slot(struct lb_env *env, uint64_t addrs, uint32_t po
 	LB_NO_UNROLL
 	for (uint32_t i = 0; i < LB_HAIRPIN_PROBES; i++) {
 		const uint32_t at = (first + i) % LB_HAIRPIN_SLOTS;
-		uint32_t idle;
 
 		slot = lb_env_hairpin(env, at);
 		if (!slot)
@@ -110,8 +134,17 @@ lb_cold uint32_t lb_hairpin_slot(struct lb_env *env, uint64_t addrs, uint32_t po
 			slot->ticks = now;
 			return at;
 		}
+	}
+	LB_NO_UNROLL
+	for (uint32_t i = 0; i < LB_HAIRPIN_PROBES; i++) {
+		const uint32_t at = (first + i) % LB_HAIRPIN_SLOTS;
+		uint32_t idle;
+
+		slot = lb_env_hairpin(env, at);
+		if (!slot)
+			return 0;
 		idle = slot->ports ? now - slot->ticks : ~0U;
-		if (idle >= longest) {
+		if (idle >= longest && !(lb_env_directs(env) && lb_hairpin_is_connected(env, at))) {
 			longest = idle;
 			oldest = at;
 		}
@@ -121,8 +154,6 @@ lb_cold uint32_t lb_hairpin_slot(struct lb_env *env, uint64_t addrs, uint32_t po
 		*slot = (struct lb_hairpin){addrs, ports, now};
 	return oldest;
 }
-
-enum { LB_HAIRPIN_NONE = LB_HAIRPIN_SLOTS };
 
 /* The slot of a later fragment; LB_HAIRPIN_NONE: its first fragment had none, or has not come. */
 lb_inline uint32_t lb_hairpin_find_fragment(struct lb_env *env, const struct lb_ip *p, enum lb_fragment_side side)

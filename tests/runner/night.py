@@ -33,6 +33,7 @@ OTHER_UPLINKS = (
     "e2e/failing_servers_test.*Tc*",
     "e2e/failover_local_test.ServersOnNodesXdpTest",
     "e2e/overlay_test.OverlayByTc",
+    "e2e/own_clients_test.StaticTcTest",
     "e2e/proxy_bursts_test.TcTest",
     "e2e/proxy_differential_test.TcTest",
     "uplinks/bridge/edge_test",
@@ -51,7 +52,7 @@ OTHER_RETURN_PATHS = (
 
 # CI has DpdkSymmetricTest, DpdkLifeTest, OwnDeviceSpreadTest and dpdk_servers_test, and compares DPDK's packets with BPF's.
 DPDK_AGAIN = (
-    *(f"e2e/{name}_test.*DpdkTest" for name in (*NETWORKS_AS_THEY_ARE, "capacity", "failing_servers")),
+    *(f"e2e/{name}_test.*DpdkTest" for name in (*NETWORKS_AS_THEY_ARE, "capacity", "failing_servers", "own_clients")),
     "e2e/access_test.AccessDpdkTest",
     "e2e/dpdk_servers_test.OwnDeviceServersTest",
     "e2e/dpdk_test.DpdkDsrTest",
@@ -145,6 +146,7 @@ LONGER = (
     "e2e/one_writer_test.ClusterDrainTest",  # StaticDrainTest
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
+    "e2e/own_clients_test.ClusterTest",  # StaticTest
     "e2e/own_ports_test",  # apply_test
     *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest
     "e2e/proxy_bursts_test.XdpTest.test_nginx_stalls_before_*",  # test_nginx_stalls

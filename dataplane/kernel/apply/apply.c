@@ -128,7 +128,7 @@ static uint32_t count_hairpin_ports(const struct dp_mesh *mesh)
 
 	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
 		for (uint32_t i = 0; i < s->port_count; i++)
-			count += s->ports[i].protocol == IPPROTO_UDP || (s->server_options.flags & LB_POOL_PROXY);
+			count += s->ports[i].protocol == IPPROTO_UDP || (s->server_options.flags & LB_POOL_NEEDS_FLOWS);
 	return count;
 }
 

@@ -1,0 +1,148 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""A program on the node as a client of a service with on_down: reset, as a connection pool before a database is."""
+import contextlib
+import select
+import socket
+import sys
+import unittest
+
+from balancers import Cluster
+from dpdk_test import needs_dpdk
+from premises import WAIT_S, Premises
+from support import inside, wait_for
+from lab.servers import VIP, VIP6, service
+from lab.tools import BUILD, program
+
+PORT, TARGET, OTHER = 8100, 8101, 8102
+SLOTS = 1 << 14  # LB_HAIRPIN_SLOTS
+SHARED = "10.99.0.200"
+CONNECT = """import socket, sys
+made = socket.create_connection((sys.argv[1], int(sys.argv[2])), 20)
+socket.send_fds(socket.socket(fileno=0), [b"."], [made.fileno()])
+"""
+
+
+def connect_as_program(host, address):
+    """The socket hooks see only sockets that were made in the node's cgroup."""
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        host.run([sys.executable, "-S", "-c", CONNECT, address, PORT], stdin=theirs)
+        made = socket.socket(fileno=socket.recv_fds(ours, 1, 1)[1][0])
+    made.settimeout(WAIT_S)
+    return made
+
+
+class OwnClients:
+    def entry(self, backends, target=TARGET, **keys):
+        self.name = self.id().rpartition(".")[2].replace("_", "-")[:40]
+        return service(self.name, PORT, target, backends, on_down="reset", **keys)
+
+    def open(self, listener, host, address):
+        """Returns both ends."""
+        client = self.enterContext(connect_as_program(host, address))
+        server = self.enterContext(listener.accept()[0])
+        server.settimeout(WAIT_S)
+        self.assertEqual(client.getpeername()[:2], (address, PORT))
+        self.talk(client, server)
+        return client, server
+
+    def talk(self, client, server):
+        for sender, receiver in ((client, server), (server, client)):
+            sender.sendall(bytes(30000))
+            with receiver.makefile("rb") as stream:
+                self.assertEqual(len(stream.read(30000)), 30000)
+
+    def check_switch(self, first, frontends, target=TARGET, address=None, **keys):
+        with self.listen(first, target) as old, self.listen(self.two, target) as new:
+            primary, backup = {"address": address or first.ip}, self.two.backend(backup=True)
+            self.publish([self.entry([primary, backup], target, **keys)])
+            ends = [end for host in self.lab.hosts for each in frontends for end in self.open(old, host, each)]
+            self.publish([self.entry([primary | {"state": "down"}, backup], target, **keys)])
+            with contextlib.suppress(TimeoutError):
+                wait_for(lambda: len(select.select(ends, [], [], 0)[0]) == len(ends), WAIT_S, "each end has news")
+            for end in ends:
+                end.setblocking(False)
+                with self.assertRaises(ConnectionResetError, msg=end):
+                    end.recv(1)
+            for host in self.lab.hosts:
+                self.open(new, host, frontends[0])
+
+    def test_drain_waits(self):
+        listener = self.listen(self.one, TARGET)
+        self.publish([self.entry([self.one])])
+        ends = self.open(listener, self.lab.hosts[-1], "127.0.0.1")
+        words = [program(BUILD, "fairlead"), "drain", self.name, self.one.ip, "--wait", "--timeout"]
+        self.assertIn("it still has 1 open", self.node.run([*words, "1s"], check=False).stderr)
+        for end in ends:
+            end.close()
+        self.node.run([*words, f"{WAIT_S}s"])
+
+
+class StaticTest(OwnClients, Premises, unittest.TestCase):
+    def publish(self, services):
+        self.serve(services, vips=[VIP, VIP6])
+
+    def test_former_primary_loses_them(self):
+        self.check_switch(self.one, ("127.0.0.1", "::1", self.node.ip, self.node.ip6, VIP, VIP6), families=["ipv4", "ipv6"])
+
+    def test_nat(self):
+        self.check_switch(self.one, ("127.0.0.1", VIP), forward="nat")
+
+    def test_dr(self):
+        self.check_switch(self.one, (VIP,), PORT, forward="dr", addresses=[VIP])
+
+    def test_ipv6_server(self):
+        self.check_switch(self.one, ("127.0.0.1", VIP), address=self.one.ip6)
+
+    def test_server_on_the_node(self):
+        self.check_switch(self.node, ("127.0.0.1", VIP))
+
+    def test_ipv6_frontend_is_connected_directly(self):
+        listener = self.listen(self.one, TARGET)
+        self.publish([self.entry([{"address": self.one.ip6}], addresses=[VIP6])])
+        self.open(listener, self.node, VIP6)
+
+    def test_refusal_is_retried(self):
+        listener = self.listen(self.two, TARGET)
+        self.publish([self.entry([self.one, self.two], scheduler="rr", eject="off")])
+        for _ in range(4):
+            self.open(listener, self.node, "127.0.0.1")
+
+    def test_idle_connection_outlasts_other_clients(self):
+        def send_from_many_ports():
+            for number in range(8 * SLOTS):
+                with socket.socket(type=socket.SOCK_DGRAM) as sender:
+                    sender.sendto(b"x", (f"127.0.0.{1 + number % 8}", OTHER))
+
+        listener = self.listen(self.one, TARGET)
+        self.listen(self.one, OTHER, socket.SOCK_DGRAM)
+        self.publish([self.entry([self.one]), service("logs", OTHER, OTHER, [self.one], ("udp",), udp_no_reply=True)])
+        pairs = [self.open(listener, self.node, "127.0.0.1") for _ in range(20)]
+        inside(self.node, send_from_many_ports)
+        for client, server in pairs:
+            self.talk(server, client)
+
+
+class StaticTcTest(StaticTest):
+    mode = "tc"
+
+
+@needs_dpdk
+class StaticDpdkTest(StaticTest):
+    mode = "dpdk"
+
+
+class ClusterTest(OwnClients, Cluster, unittest.TestCase):
+    def publish(self, services):
+        self.apply(services)
+
+    def test_former_primary_loses_them(self):
+        self.check_switch(self.one, (SHARED,), addresses=[SHARED], announce="arp", sources=[SHARED])
+
+    def test_server_on_a_node(self):
+        self.check_switch(self.node, (SHARED,), addresses=[SHARED], announce="arp", sources=[SHARED])
+
+
+if __name__ == "__main__":
+    unittest.main()
