@@ -8,6 +8,7 @@
 
 #include "lbtables/director/lb_conn6.h"
 #include "lbtables/director/lb_filter.h"
+#include "lbtables/director/roles.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/rules/ring.h"
 #include "lbtables/write/address6.h"
@@ -164,57 +165,6 @@ static bool has_ipv6_server(const struct director_service *service)
 	return false;
 }
 
-static uint8_t state_of(const struct director_server *s)
-{
-	return s->state == LB_SERVER_ACTIVE && !s->weight ? LB_SERVER_DRAIN : s->state;
-}
-
-/* The heaviest active server of the lowest tier, or NULL. */
-static const struct director_server *find_best(const struct plan *plan)
-{
-	const struct director_server *best = NULL;
-
-	for (uint32_t i = 0; i < plan->count; i++) {
-		const struct director_server *s = plan->server[i];
-
-		if (state_of(s) != LB_SERVER_ACTIVE || (best && director_tier(s) > director_tier(best)))
-			continue;
-		if (!best || director_tier(s) < director_tier(best) || s->weight > best->weight)
-			best = s;
-	}
-	return best;
-}
-
-/* Does the server have the role of the best one? With fo and on_down reset, no other has. */
-static bool shares_role(const struct director_service *service, const struct director_server *s, const struct director_server *best)
-{
-	if (service->balancing.scheduler == BALANCING_FO && (service->options.flags & LB_POOL_RESETS))
-		return s == best;
-	return director_tier(s) == director_tier(best);
-}
-
-/* With on_down reset, a server that has lost its role by failing keeps no connection, and is no retry's last resort. */
-static uint8_t state_beside(const struct director_service *service, const struct director_server *s,
-			    const struct director_server *best)
-{
-	const uint8_t state = state_of(s);
-
-	if (!best || shares_role(service, s, best))
-		return state;
-	if (state == LB_SERVER_ACTIVE)
-		return LB_SERVER_STANDBY;
-	if ((state == LB_SERVER_EJECTED || state == LB_SERVER_FAILED) && (service->options.flags & LB_POOL_RESETS))
-		return LB_SERVER_DOWN;
-	return state;
-}
-
-static bool is_in_ring(const struct director_service *service, const struct director_server *s, const struct director_server *best)
-{
-	const uint8_t state = state_of(s);
-
-	return (state == LB_SERVER_ACTIVE || state == LB_SERVER_EJECTED) && (!best || shares_role(service, s, best));
-}
-
 /* States and shares of the ring. Names leave forward out, so that nodes that reach a server differently agree. */
 static int plan_servers(struct plan *plan, const struct director_service *service)
 {
@@ -228,15 +178,15 @@ static int plan_servers(struct plan *plan, const struct director_service *servic
 			plan->server[0] = s;
 		}
 	}
-	best = find_best(plan);
+	best = roles_find_best(plan->server, plan->count);
 	for (uint32_t i = 0; i < plan->count; i++) {
 		const struct director_server *s = plan->server[i];
 		const struct lb_addr6 addr6 = address6_pack(&s->address6);
 		const uint64_t identity[] = {(uint64_t)s->port_be << 32 | s->addr_be, addr6.half[0], addr6.half[1]};
 
-		plan->state[i] = state_beside(service, s, best);
+		plan->state[i] = roles_state(service, s, best);
 		plan->shares[i].name = ring_name(identity, s->addr_be ? sizeof(*identity) : sizeof(identity));
-		plan->shares[i].weight = is_in_ring(service, s, best) ? s->weight : 0;
+		plan->shares[i].weight = roles_is_in_ring(service, s, best) ? s->weight : 0;
 		for (uint32_t j = 0; j < i; j++)
 			if (plan->shares[j].name == plan->shares[i].name)
 				return -EINVAL;
