@@ -109,6 +109,14 @@ lb_inline bool lb_conn_is_masqueraded(const struct lb_conn *conn)
 	return conn->word & LB_CONN_REPLY ? (addrs >> 32 | ports >> 16) != 0 : ((uint32_t)addrs | (uint16_t)ports) != 0;
 }
 
+/* Does it see another address than the client's? */
+lb_inline bool lb_conn_hides_client(const struct lb_conn *conn)
+{
+	const uint64_t addrs = conn->addrs ^ conn->to_addrs;
+
+	return conn->word & LB_CONN_REPLY ? addrs >> 32 : (uint32_t)addrs;
+}
+
 lb_inline const struct lb_pool *lb_conn_pool(struct lb_env *env, uint64_t word)
 {
 	const struct lb_server *server = lb_env_server(env, lb_conn_server(word));

@@ -37,7 +37,7 @@ lb_cold int lb_doubt_outlives_syn(struct lb_env *env, struct lb_directed *d)
 /* Is d->flow a handshake that succeeds a connection which its server may still have? It leaves the record in d->record. */
 lb_inline bool lb_doubt_succeeds(struct lb_env *env, struct lb_directed *d)
 {
-	if (lb_conn_is_masqueraded(&d->flow.conn))
+	if (lb_conn_hides_client(&d->flow.conn))
 		return false;
 	return lb_record_find(env, d) && (d->record.conn.word & LB_RECORD_ASKED);
 }
@@ -45,11 +45,16 @@ lb_inline bool lb_doubt_succeeds(struct lb_env *env, struct lb_directed *d)
 /* For a SYN on an established flow. The answer to it must differ from a late one to the connection's own SYN. */
 lb_inline int lb_doubt_ask(struct lb_env *env, struct lb_directed *d)
 {
-	if (!lb_record_make(env, d) || lb_proxy_is_late_syn(d))
+	bool is_copy;
+
+	if (!lb_record_make(env, d))
+		return LB_DIRECT_DROP;
+	is_copy = d->segment.numbers.seq + 1 == d->record.conn.numbers[0];
+	if (is_copy && !(d->record.conn.word & LB_RECORD_ASKED) && lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED)
 		return LB_DIRECT_DROP;
 	if (!lb_record_mark(env, d, 0, LB_RECORD_ASKED))
 		return LB_DIRECT_DROP;
-	if (d->segment.numbers.seq + 1 == d->record.conn.numbers[0])
+	if (is_copy)
 		lb_segment_options(&d->segment, true);
 	else
 		lb_proxy_lower(d);

@@ -231,17 +231,17 @@ lb_inline uint32_t lb_probe_last_of(const struct lb_director *director, const st
 {
 	if ((ended->word & (LB_CONN_UDP | LB_CONN_ESTABLISHED)) != LB_CONN_ESTABLISHED)
 		return 0;
-	if (!lb_conn_is_masqueraded(ended))
+	if (!lb_conn_hides_client(ended))
 		return lb_probe_way_of(ended);
 	if (!LB_PEEK(director->awaits) || lb_conn_idle(ended->word, now) >= LB_TICKS_COPY)
 		return 0;
 	return lb_probe_way_of(ended);
 }
 
-/* Does the new flow reach that connection's server, with its client's own address and port? */
+/* Does the new flow reach that connection's server from the same port, with its client's own address? */
 lb_inline bool lb_probe_keeps_ports(const struct lb_directed *d)
 {
-	return d->last == lb_probe_way_of(&d->flow.conn) && !lb_conn_is_masqueraded(&d->flow.conn);
+	return d->last == lb_probe_way_of(&d->flow.conn) && !d->masquerades;
 }
 
 lb_inline void lb_probe_set_port(struct lb_directed *d, uint32_t port)
@@ -283,7 +283,7 @@ lb_cold int lb_port_propose(struct lb_env *env, struct lb_directed *d, uint32_t 
 	}
 	if (!range.count)
 		return 0;
-	if (d->last && lb_probe_last(env, d, range))
+	if (d->last && d->masquerades && lb_probe_last(env, d, range))
 		return 1;
 	if (d->window >= range.count)
 		d->window = 0;

@@ -108,28 +108,45 @@ lb_inline void lb_proxy_turn(struct lb_env *env, struct lb_directed *d)
 	lb_segment_turn(s, &d->flow.conn);
 }
 
-/* Has the client of d->flow completed its handshake, though the server has not acknowledged the header? */
-lb_inline bool lb_proxy_is_acked(struct lb_env *env, struct lb_directed *d)
+/* Is the segment's number beyond a first window and a FIN, while the server has acknowledged nothing but the SYN? */
+lb_inline bool lb_proxy_is_far(const struct lb_directed *d, enum lb_record_field sender)
 {
-	return lb_record_find(env, d) && (d->record.conn.word & LB_RECORD_ACKED);
+	return (d->record.conn.word & LB_CONN_ANSWERED) && d->segment.numbers.seq - d->record.conn.numbers[sender] > UINT16_MAX + 1;
+}
+
+/* For a server's reset. One that refuses a SYN has the number 0 (RFC 9293 section 3.10.7.1). */
+lb_inline bool lb_proxy_is_stray_reset(const struct lb_directed *d)
+{
+	return d->segment.numbers.seq && lb_proxy_is_far(d, LB_RECORD_SERVER);
+}
+
+/* Is a server's reset no refusal, although that server has not acknowledged the header? */
+lb_inline bool lb_proxy_is_no_refusal(struct lb_env *env, struct lb_directed *d)
+{
+	return lb_record_find(env, d) && ((d->record.conn.word & LB_RECORD_ACKED) || lb_proxy_is_stray_reset(d));
 }
 
 /*
- * Does a SYN with another number leave this handshake in place? It may be a stray one, and a client that did send it repeats it.
- * The server must not get it, because it would begin a handshake with another gap.
+ * For a SYN on a handshake with a record. One with another number may be a stray one, and would give the server another gap. So it
+ * goes as a repetition of the first. A client that did send it resets the answer, or sends it again in a later tick.
  */
-lb_inline bool lb_proxy_outlives_syn(const struct lb_directed *d)
+lb_inline int lb_proxy_repeat_syn(struct lb_env *env, struct lb_directed *d)
 {
-	return (d->record.conn.word & (LB_CONN_ANSWERED | LB_RECORD_ASKED)) &&
-	       lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED;
-}
+	const uint64_t word = d->record.conn.word;
 
-/* Is it a copy of the SYN of a completed handshake? After a FIN, a server's conntrack would forget the connection. */
-lb_inline bool lb_proxy_is_late_syn(const struct lb_directed *d)
-{
-	if (!(d->record.conn.word & LB_RECORD_ACKED) || d->segment.numbers.seq + 1 != d->record.conn.numbers[0])
-		return false;
-	return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED;
+	if (d->segment.numbers.seq + 1 != d->record.conn.numbers[0]) {
+		if (!(word & (LB_CONN_ANSWERED | LB_RECORD_ASKED)))
+			return LB_DIRECT_OPEN;
+		if ((word & LB_RECORD_RIVALLED) && lb_conn_idle(word, d->now) > 0)
+			return LB_DIRECT_OPEN;
+		if (!lb_record_mark(env, d, 0, LB_RECORD_RIVALLED))
+			return LB_DIRECT_DROP;
+		lb_segment_put(&d->segment, LB_TCP_SEQ, d->record.conn.numbers[0] - 1);
+	}
+	if ((d->flow.conn.word & LB_CONN_FINS) && (word & LB_RECORD_ACKED)) /* a server's conntrack would forget the connection */
+		return LB_DIRECT_DROP;
+	lb_proxy_lower(d);
+	return LB_DIRECT_EDIT;
 }
 
 /* For a SYN-ACK. Its number may change, as a cookie's does each minute, and the client takes the one that reaches it first. */
@@ -203,7 +220,7 @@ lb_cold int lb_proxy_supply(struct lb_env *env, struct lb_directed *d)
 		set |= LB_RECORD_EXPOSED;
 	else if (is_first && (d->record.conn.word & LB_RECORD_LACKING))
 		set |= LB_RECORD_RESENT;
-	if (!lb_record_mark(env, d, LB_RECORD_TURNS, set))
+	if (!lb_record_mark(env, d, LB_RECORD_TURNS | LB_RECORD_RIVALLED, set))
 		return LB_DIRECT_DROP;
 	lb_record_put(env, d, LB_RECORD_DETAIL, lb_load16(s->tcp + LB_TCP_WINDOW));
 	if (passes)
@@ -213,12 +230,6 @@ lb_cold int lb_proxy_supply(struct lb_env *env, struct lb_directed *d)
 	else
 		s->tcp[LB_TCP_FLAGS] &= (uint8_t)~(LB_TCP_FIN | LB_TCP_URG);
 	return lb_proxy_write(env, d) ? LB_DIRECT_EDIT : LB_DIRECT_DROP;
-}
-
-/* Is the segment's number beyond a first window and a FIN, while the server has acknowledged nothing but the SYN? */
-lb_inline bool lb_proxy_is_far(const struct lb_directed *d, enum lb_record_field sender)
-{
-	return (d->record.conn.word & LB_CONN_ANSWERED) && d->segment.numbers.seq - d->record.conn.numbers[sender] > UINT16_MAX + 1;
 }
 
 /*
@@ -238,14 +249,8 @@ lb_cold int lb_proxy_request(struct lb_env *env, struct lb_directed *d)
 	if (n->flags & LB_TCP_RST)
 		return known && lb_proxy_is_far(d, LB_RECORD_CLIENT) ? LB_DIRECT_DROP : LB_DIRECT_TO_SERVER;
 	first = d->record.conn.numbers[0];
-	if (d->opening) {
-		if (!known || n->seq + 1 != first)
-			return known && lb_proxy_outlives_syn(d) ? LB_DIRECT_DROP : LB_DIRECT_OPEN;
-		if ((d->flow.conn.word & LB_CONN_FINS) && lb_proxy_is_late_syn(d))
-			return LB_DIRECT_DROP;
-		lb_proxy_lower(d);
-		return LB_DIRECT_EDIT;
-	}
+	if (d->opening)
+		return known ? lb_proxy_repeat_syn(env, d) : LB_DIRECT_OPEN;
 	if (!known)
 		return LB_DIRECT_RESET;
 	if (!(d->record.conn.word & LB_CONN_ANSWERED) || (n->flags & LB_TCP_SYN))
@@ -290,6 +295,8 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 	flags = s->numbers.flags;
 	if (!lb_record_find(env, d))
 		return flags & LB_TCP_RST ? LB_DIRECT_TO_CLIENT : LB_DIRECT_DROP;
+	if ((flags & LB_TCP_RST) && lb_proxy_is_stray_reset(d))
+		return LB_DIRECT_SKIP;
 	if (!(flags & LB_TCP_ACK)) {
 		if (!(flags & LB_TCP_RST))
 			return LB_DIRECT_DROP;
@@ -304,7 +311,7 @@ lb_cold int lb_proxy_reply(struct lb_env *env, struct lb_directed *d)
 		return LB_DIRECT_EDIT;
 	}
 	if (flags & LB_TCP_RST)
-		return lb_proxy_is_far(d, LB_RECORD_SERVER) ? LB_DIRECT_SKIP : LB_DIRECT_TO_CLIENT;
+		return LB_DIRECT_TO_CLIENT;
 	if (!(d->record.conn.word & LB_CONN_ANSWERED)) /* the server has another connection, which the client is to reset */
 		return at_gap || (flags & LB_TCP_SYN) ? LB_DIRECT_DROP : LB_DIRECT_SKIP;
 	if (at_gap && (d->flow.conn.word & LB_CONN_LOCAL)) /* its segment is on the way out */

@@ -24,9 +24,10 @@ enum {
 	LB_RECORD_DISOWNED = 1 << 22, /* the client has gone on after a reset or a SYN from its side */
 	LB_RECORD_ASKED = 1 << 23,    /* a SYN has come for the established connection, and the server has not accepted it */
 	LB_RECORD_RESENT = 1 << 24,   /* the header has gone again since LB_RECORD_LACKING */
+	LB_RECORD_RIVALLED = 1 << 25, /* the client's last segment was a SYN with another number */
 	LB_RECORD_DOUBTS = LB_RECORD_DISOWNED | LB_RECORD_ASKED,
 	LB_RECORD_FLAGS = LB_CONN_ANSWERED | LB_RECORD_TURNS | LB_RECORD_ACKED | LB_RECORD_EXPOSED | LB_RECORD_LACKING |
-			  LB_RECORD_RESENT | LB_RECORD_DOUBTS,
+			  LB_RECORD_RESENT | LB_RECORD_RIVALLED | LB_RECORD_DOUBTS,
 };
 
 /* Looks up the record for d->flow's source port. True: it is in d->record, and has not expired. */

@@ -286,7 +286,7 @@ lb_cold int lb_track_refusal(struct lb_env *env, struct lb_directed *d)
 {
 	if (!env || !d)
 		return LB_DIRECT_DROP;
-	if ((lb_conn_options(env, d->flow.conn.word) & LB_POOL_PROXY) && lb_proxy_is_acked(env, d))
+	if ((lb_conn_options(env, d->flow.conn.word) & LB_POOL_PROXY) && lb_proxy_is_no_refusal(env, d))
 		return LB_DIRECT_TRACK;
 	if (lb_retry_withholds(env, d)) {
 		if (!lb_direct_note(env, d, 0))

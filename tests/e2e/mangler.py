@@ -117,10 +117,9 @@ class Path:
         self._counts, self._syns, self._ends = collections.Counter(), {}, set()
 
     def note_sent(self, leg, segment):
-        if leg not in (FROM_CLIENT, TO_CLIENT):
-            return
-        self._ends |= {(leg, flag) for flag in (FIN, RST) if segment.flags & flag}
-        if segment.kind == "SYN" and leg == FROM_CLIENT and self._ends:
+        if leg in (FROM_CLIENT, TO_CLIENT):
+            self._ends |= {(leg, flag) for flag in (FIN, RST) if segment.flags & flag}
+        if segment.kind == "SYN" and leg in (FROM_CLIENT, TO_SERVER) and self._ends:
             self.reopenings.add(frozenset(self._ends))
         if segment.kind in ("data", "FIN"):
             self.outlived |= self.reopenings

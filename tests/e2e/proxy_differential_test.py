@@ -69,8 +69,7 @@ class Differential:
         return Connection(case, client, self.servers[case.way.server], first_port(case.way, has_header) + number, has_header)
 
     @staticmethod
-    async def play_pair(plain, proxied, delay_s):
-        await asyncio.sleep(delay_s)
+    async def play_pair(plain, proxied):
         began = time.monotonic()
         plain.start()
         proxied.start()
@@ -91,7 +90,11 @@ class Differential:
         mangler = Mangler(self.node)
         mangler.paths = {each.port: each.path for pair in pairs for each in pair}
         with mangler.splice():
-            witnesses = await asyncio.gather(*(self.play_pair(*pair, i / RATE) for i, pair in enumerate(pairs)))
+            plays = []
+            for pair in pairs:
+                plays.append(asyncio.create_task(self.play_pair(*pair)))
+                await asyncio.sleep(1 / RATE)  # and longer on a busy machine, whose mangler would fall seconds behind
+            witnesses = await asyncio.gather(*plays)
         return {number: (is_witness, *pair) for number, is_witness, pair in zip(cases, witnesses, pairs)}
 
     def test_header_costs_no_connection(self):

@@ -26,7 +26,7 @@ static void client_cannot_write_the_header(void **state)
 	(void)state;
 	for (int forward = LB_FORWARD_FULLNAT; forward <= LB_FORWARD_NAT; forward++) {
 		const struct tuple back = begin_with_proxy(forward);
-		struct sent stray;
+		struct sent stray, moved;
 
 		assert_dropped(send_tcp(client(1), TCP_ACK, FIRST + 1 - HEADER, SERVER_FIRST + 1, HEADER),
 			       LB_REASON_DROP_SERVER_STALE);
@@ -43,7 +43,11 @@ static void client_cannot_write_the_header(void **state)
 		assert_true(stray.flags == TCP_ACK && !stray.seq);
 		/* Nor by a second SYN that moves the gap, or as an unknown connection. */
 		assert_int_equal(begin_with_proxy(forward).dport, back.dport);
-		assert_int_not_equal(send_tcp(client(1), TCP_SYN, FIRST - HEADER, 0, 0).outcome.tuple.sport, back.dport);
+		assert_int_equal(send_tcp(client(1), TCP_SYN, FIRST - HEADER, 0, 0).seq, FIRST - HEADER);
+		pass(2);
+		moved = send_tcp(client(1), TCP_SYN, FIRST - HEADER, 0, 0);
+		assert_int_equal(moved.seq, FIRST - 2 * HEADER);
+		assert_int_not_equal(moved.outcome.tuple.sport, back.dport);
 		assert_int_equal(send_tcp(client(2), TCP_ACK, FIRST, SERVER_FIRST, HEADER).outcome.action, LB_DIRECT_RESET);
 	}
 }
