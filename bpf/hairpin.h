@@ -58,7 +58,7 @@ lb_global int fl_hairpin_is_reply(struct __sk_buff *skb, uint32_t direct)
 
 	if (!config || !fl_hairpin_parse(skb, &p))
 		return 0;
-	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_takes_tcp(&env, p.saddr_be, p.sport_be)))
+	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_takes_tcp(&env, p.saddr_be, p.sport_be, false)))
 		return 0;
 	if (direct && !p.fragment_later &&
 	    (lb_is_loopback(p.saddr_be) || !(lb_port_read(&env, lb_port_index(p.sport_be, true), p.saddr_be).flags & LB_PORT_DSR)))
@@ -112,7 +112,7 @@ lb_global int fl_hairpin_request(struct __sk_buff *skb)
 		return LB_HAIRPIN_LEAVE;
 	if (fl_directs && lb_hairpin_is_placed(&p))
 		return LB_HAIRPIN_LEAVE;
-	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_takes_tcp(&env, p.daddr_be, p.dport_be)))
+	if (p.proto == LB_PROTO_TCP && !(fl_directs && lb_hairpin_takes_tcp(&env, p.daddr_be, p.dport_be, lb_is_opening(&p))))
 		return LB_HAIRPIN_LEAVE;
 	if (p.fragment_later) {
 		slot = lb_hairpin_find_fragment(&env, &p, LB_SIDE_HAIRPIN);
@@ -125,7 +125,10 @@ lb_global int fl_hairpin_request(struct __sk_buff *skb)
 			return verdict;
 		if (lb_is_loopback(p.daddr_be) && fl_has_receiver(skb, p.addrs, lb_ports_of(&p), p.proto))
 			return LB_HAIRPIN_LEAVE;
-		slot = lb_hairpin_slot(&env, p.addrs, lb_ports_of(&p));
+		/* Any segment may add one while the service has its key, so that a connection without a flow gets its reset. */
+		slot = lb_hairpin_slot(&env, p.addrs, lb_ports_of(&p),
+				       p.proto != LB_PROTO_TCP ||
+					   (fl_directs && lb_hairpin_takes_tcp(&env, p.daddr_be, p.dport_be, true)));
 	}
 	return lb_hairpin_request(&env, config, &p, slot, &s->d) ? LB_HAIRPIN_TAKE : LB_HAIRPIN_LEAVE;
 }

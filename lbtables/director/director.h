@@ -137,6 +137,8 @@ void director_collect(struct lb_director_tables *t, uint64_t now_ns);
 void director_correct_active(const struct lb_director_tables *t, uint64_t now_ns, int32_t counts[LB_SERVERS_MAX]);
 /* Adds to counts the flows and bindings that keep a draining server from being stopped. It reads the whole table. */
 void director_count_uses(const struct lb_director_tables *t, uint64_t now_ns, uint32_t counts[LB_SERVERS_MAX]);
+/* Has this address an open TCP connection from one of these ports? It reads the whole table. */
+bool director_has_client(const struct lb_director_tables *t, uint32_t addr_be, uint32_t first_port, uint32_t port_count);
 
 /*
  * Brings a larger flow table, with a struct lb_director and loads of its own, up to date with one that it replaces.

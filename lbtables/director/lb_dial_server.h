@@ -151,20 +151,47 @@ lb_inline uint32_t lb_port_options(struct lb_env *env, struct lb_port port)
 	return pool ? LB_PEEK(pool->options) : 0;
 }
 
-/* For a TCP socket. The hairpin has only IPv4, and no way back from a task, so without a header those go straight to a server. */
-lb_cold int lb_dial_takes_hairpin(struct lb_env *env, const struct lb_dial *dial, uint64_t port_word)
+/* Would the holder of the address serve this socket like any client? */
+lb_inline bool lb_dial_reaches_holder(struct lb_env *env, const struct lb_dial *dial, struct lb_port port, uint32_t options)
+{
+	const struct lb_config *config = lb_env_config(env);
+
+	if (!config || !dial->home || !(options & LB_POOL_BY_ARP) || (options & LB_POOL_NO_HAIRPIN))
+		return false;
+	if (!port.access)
+		return true;
+	return !dial->frontend6 && !lb_access_refuses(env, port.access, config->tunnel_be, dial->addr_be);
+}
+
+enum lb_dial_way { LB_DIAL_DIRECTLY, LB_DIAL_BY_HAIRPIN, LB_DIAL_BY_HOLDER };
+
+/*
+ * The way of a TCP socket to a server. The first row that fits decides.
+ *
+ *   the service has              the socket goes
+ *   no LB_POOL_NEEDS_FLOWS       directly
+ *   resets, and a holder         by the holder, because this node may take another server for the primary
+ *   an IPv6 frontend, a holder   by the holder, because the hairpin has only IPv4
+ *   the PROXY protocol           by the hairpin
+ *   tasks too, or no IPv4        directly, because the hairpin has no way back from those
+ *   any                          by the hairpin
+ */
+lb_cold int lb_dial_way_of(struct lb_env *env, const struct lb_dial *dial, uint64_t port_word)
 {
 	const union lb_port_word u = {.word = port_word};
 	const uint32_t options = env && dial ? lb_port_options(env, u.port) : 0;
 
 	if (!dial || !(options & LB_POOL_NEEDS_FLOWS))
-		return 0;
+		return LB_DIAL_DIRECTLY;
+	if (((options & LB_POOL_RESETS) || dial->frontend6) && lb_dial_reaches_holder(env, dial, u.port, options))
+		return LB_DIAL_BY_HOLDER;
 	if (options & LB_POOL_PROXY)
-		return 1;
+		return LB_DIAL_BY_HAIRPIN;
 	if (lb_ring_has_tasks(env, u.port.ring))
-		return 0;
-	return !dial->frontend6 ||
-	       lb_port_read(env, lb_port_index(dial->port_be, false), lb_dial_address(dial)).ring == u.port.ring;
+		return LB_DIAL_DIRECTLY;
+	if (dial->frontend6 && lb_port_read(env, lb_port_index(dial->port_be, false), lb_dial_address(dial)).ring != u.port.ring)
+		return LB_DIAL_DIRECTLY;
+	return LB_DIAL_BY_HAIRPIN;
 }
 
 /* lb_dial for both kinds of backend. directs: the node has the director's tables. */
@@ -179,8 +206,13 @@ lb_inline enum lb_dialled lb_dial_any(struct lb_env *env, const struct lb_dial *
 		return directs && lb_dial_means_local_server(env, dial, port) ? LB_DIAL_LEAVE : lb_dial_udp(env, dial, peer);
 	if (!directs || !(port.flags & LB_PORT_SERVERS) || lb_draws_task(env, port.ring, dial->socket))
 		return lb_dial_task(env, dial, port, by_address, peer);
-	if (lb_dial_takes_hairpin(env, dial, (union lb_port_word){.port = port}.word))
+	switch (lb_dial_way_of(env, dial, (union lb_port_word){.port = port}.word)) {
+	case LB_DIAL_BY_HOLDER:
+		return LB_DIAL_LEAVE;
+	case LB_DIAL_BY_HAIRPIN:
 		return lb_dial_udp(env, dial, peer);
-	return lb_dial_server(env, dial, port, peer);
+	default:
+		return lb_dial_server(env, dial, port, peer);
+	}
 }
 #endif

@@ -168,7 +168,7 @@ enum {
 };
 enum { LB_POOL_NO_REPLY = LB_POOL_ONE_REPLY | LB_POOL_MANY_REPLIES }; /* both at once */
 enum { LB_POOL_BY_ARP = 1 << 7 };                                     /* the nodes announce each of its addresses so */
-/* Only a flow can get a header or a reset, so with these the node's own TCP takes the entry path too (lb_hairpin.h). */
+/* Only a flow can get a header or a reset, so with these the node's own TCP takes the entry path too (lb_dial_server.h). */
 enum { LB_POOL_NEEDS_FLOWS = LB_POOL_PROXY | LB_POOL_RESETS };
 /*
  * Nodes that use the same sources divide their ports, so that no two give out the same.

@@ -85,3 +85,17 @@ void director_count_uses(const struct lb_director_tables *t, uint64_t now_ns, ui
 			counts[lb_conn_server(word)]++;
 	}
 }
+
+bool director_has_client(const struct lb_director_tables *t, uint32_t addr_be, uint32_t first_port, uint32_t port_count)
+{
+	for (uint32_t i = 0; i < t->groups * LB_CONN_WAYS; i++) {
+		const uint64_t word = word_at(t, i);
+		struct entry e;
+
+		if ((word & LB_CONN_KIND) != LB_CONN_LIVE || !lb_conn_is_open(word) || !entry_read(t, i, &e))
+			continue;
+		if ((uint32_t)e.conn.addrs == addr_be && lb_swap16((uint16_t)e.conn.ports) - first_port < port_count)
+			return true;
+	}
+	return false;
+}

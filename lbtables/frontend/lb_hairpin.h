@@ -50,8 +50,8 @@ lb_cold uint32_t lb_hairpin_frontend(struct lb_env *env, uint32_t daddr_be, uint
 
 enum lb_hairpin_verdict { LB_HAIRPIN_LEAVE, LB_HAIRPIN_TAKE, LB_HAIRPIN_DENY };
 
-/* Does TCP take the hairpin at this port? */
-lb_cold int lb_hairpin_takes_tcp(struct lb_env *env, uint32_t daddr_be, uint32_t port_be)
+/* Does TCP take the hairpin at this port? A connection that is not new keeps its way when the service's keys change. */
+lb_cold int lb_hairpin_takes_tcp(struct lb_env *env, uint32_t daddr_be, uint32_t port_be, uint32_t is_new)
 {
 	const uint32_t index = lb_port_index((uint16_t)port_be, false);
 	struct lb_port port;
@@ -59,6 +59,8 @@ lb_cold int lb_hairpin_takes_tcp(struct lb_env *env, uint32_t daddr_be, uint32_t
 	if (!env || !lb_port_word(env, index))
 		return 0;
 	port = lb_port_read(env, index, lb_hairpin_frontend(env, daddr_be, port_be, false));
+	if (!is_new)
+		return (port.flags & LB_PORT_SERVERS) != 0;
 	return (lb_port_options(env, port) & LB_POOL_NEEDS_FLOWS) != 0;
 }
 
@@ -103,7 +105,7 @@ lb_cold int lb_hairpin_is_connected(struct lb_env *env, uint32_t at)
 		return 0;
 	daddr_be = (uint32_t)(slot->addrs >> 32);
 	port_be = slot->ports >> 16;
-	if (!lb_hairpin_takes_tcp(env, daddr_be, port_be))
+	if (!lb_hairpin_takes_tcp(env, daddr_be, port_be, false))
 		return 0;
 	flow.conn.addrs = (uint64_t)lb_hairpin_frontend(env, daddr_be, port_be, false) << 32 | config->tunnel_be;
 	flow.conn.ports = port_be << 16 | lb_swap16((uint16_t)(LB_HAIRPIN_PORT_FIRST + at));
@@ -112,8 +114,8 @@ lb_cold int lb_hairpin_is_connected(struct lb_env *env, uint32_t at)
 
 enum { LB_HAIRPIN_NONE = LB_HAIRPIN_SLOTS };
 
-/* A client's slot. A new client takes the candidate that has been idle for longest. LB_HAIRPIN_NONE: each has a connection. */
-lb_cold uint32_t lb_hairpin_slot(struct lb_env *env, uint64_t addrs, uint32_t ports)
+/* A client's slot, or LB_HAIRPIN_NONE. A new client takes the candidate without a connection that has been idle for longest. */
+lb_cold uint32_t lb_hairpin_slot(struct lb_env *env, uint64_t addrs, uint32_t ports, uint32_t may_add)
 {
 	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
 	uint32_t first, now, oldest = LB_HAIRPIN_NONE, longest = 0;
@@ -135,6 +137,8 @@ lb_cold uint32_t lb_hairpin_slot(struct lb_env *env, uint64_t addrs, uint32_t po
 			return at;
 		}
 	}
+	if (!may_add)
+		return LB_HAIRPIN_NONE;
 	LB_NO_UNROLL
 	for (uint32_t i = 0; i < LB_HAIRPIN_PROBES; i++) {
 		const uint32_t at = (first + i) % LB_HAIRPIN_SLOTS;

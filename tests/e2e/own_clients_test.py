@@ -9,14 +9,18 @@ import unittest
 
 from balancers import Cluster
 from dpdk_test import needs_dpdk
-from premises import WAIT_S, Premises
+from failover import Balancers
+from premises import QUICK_CHECK, WAIT_S, Premises
+from proxy_cases import header_of
 from support import inside, wait_for
+from lab.machine import twin
 from lab.servers import VIP, VIP6, service
 from lab.tools import BUILD, program
 
 PORT, TARGET, OTHER = 8100, 8101, 8102
 SLOTS = 1 << 14  # LB_HAIRPIN_SLOTS
 SHARED = "10.99.0.200"
+ANNOUNCED = {"addresses": [SHARED], "announce": "arp", "sources": [SHARED]}
 CONNECT = """import socket, sys
 made = socket.create_connection((sys.argv[1], int(sys.argv[2])), 20)
 socket.send_fds(socket.socket(fileno=0), [b"."], [made.fileno()])
@@ -53,11 +57,16 @@ class OwnClients:
             with receiver.makefile("rb") as stream:
                 self.assertEqual(len(stream.read(30000)), 30000)
 
+    def wait_known(self, count):
+        pass
+
     def check_switch(self, first, frontends, target=TARGET, address=None, **keys):
         with self.listen(first, target) as old, self.listen(self.two, target) as new:
-            primary, backup = {"address": address or first.ip}, self.two.backend(backup=True)
+            primary = {"address": address or first.ip}
+            backup = {"address": self.two.ip6 if address else self.two.ip, "backup": True}
             self.publish([self.entry([primary, backup], target, **keys)])
             ends = [end for host in self.lab.hosts for each in frontends for end in self.open(old, host, each)]
+            self.wait_known(len(ends) // 2)
             self.publish([self.entry([primary | {"state": "down"}, backup], target, **keys)])
             with contextlib.suppress(TimeoutError):
                 wait_for(lambda: len(select.select(ends, [], [], 0)[0]) == len(ends), WAIT_S, "each end has news")
@@ -109,6 +118,17 @@ class StaticTest(OwnClients, Premises, unittest.TestCase):
         for _ in range(4):
             self.open(listener, self.node, "127.0.0.1")
 
+    def test_connection_outlasts_the_key_and_the_daemon(self):
+        listener, entry = self.listen(self.one, TARGET), self.entry([self.one])
+        self.publish([entry])
+        pairs = [self.open(listener, self.node, address) for address in ("127.0.0.1", self.node.ip, VIP)]
+        del entry["on_down"]
+        self.publish([entry])
+        self.node.daemon.kill()
+        self.publish([entry])
+        for pair in pairs:
+            self.talk(*pair)
+
     def test_idle_connection_outlasts_other_clients(self):
         def send_from_many_ports():
             for number in range(8 * SLOTS):
@@ -136,12 +156,63 @@ class StaticDpdkTest(StaticTest):
 class ClusterTest(OwnClients, Cluster, unittest.TestCase):
     def publish(self, services):
         self.apply(services)
+        if "announce" in services[0]:
+            self.holder()
+            for host in self.lab.hosts:  # the last test's sockets have asked for the address while nobody had it
+                host.run(f"ip neighbour flush to {services[0]['addresses'][0]}")
+
+    def wait_known(self, count):
+        """Each node tickles its copies too."""
+        def known(host):
+            return sum(row["active"] for row in self.rows(host).values())
+        wait_for(lambda: all(known(host) == count for host in self.lab.hosts), WAIT_S, "all nodes have all flows")
 
     def test_former_primary_loses_them(self):
-        self.check_switch(self.one, (SHARED,), addresses=[SHARED], announce="arp", sources=[SHARED])
+        self.check_switch(self.one, (SHARED,), **ANNOUNCED)
+
+    def test_ipv6(self):
+        self.check_switch(self.one, (twin(SHARED),), address=self.one.ip6, addresses=[twin(SHARED)], announce="arp", sources=[twin(SHARED)])
+
+    def test_ipv6_with_proxy_header(self):
+        listener = self.listen(self.one, TARGET)
+        self.publish([service("header", PORT, TARGET, [self.one], addresses=[twin(SHARED)], announce="arp", proxy_protocol=True)])
+        for host in self.lab.hosts:
+            with connect_as_program(host, twin(SHARED)) as client, listener.accept()[0] as server:
+                self.assertEqual(server.recv(100), header_of(client.getsockname(), client.getpeername()))
+
+    def test_dr(self):
+        for server in self.farm.servers:
+            server.prepare("dr", vip=SHARED)
+            self.addCleanup(server.reset)
+        self.check_switch(self.one, (SHARED,), PORT, forward="dr", addresses=[SHARED], announce="arp")
 
     def test_server_on_a_node(self):
-        self.check_switch(self.node, (SHARED,), addresses=[SHARED], announce="arp", sources=[SHARED])
+        for host in self.lab.hosts:
+            self.check_switch(host, (SHARED,), PORT, **ANNOUNCED)
+            self.doCleanups()
+
+    def test_rules_keep_the_nodes_out(self):
+        self.check_switch(self.one, (SHARED,), forward="nat", addresses=[SHARED], announce="arp", allow=[self.client.ip])
+
+    def test_standby_follows_the_holders_verdict(self):
+        listener = self.listen(self.one, TARGET)
+        for server in self.farm.servers:
+            self.listen(server, OTHER)
+        self.publish([self.entry([self.one, self.two.backend(backup=True)], check={"type": "tcp", "port": OTHER, **QUICK_CHECK}, **ANNOUNCED)])
+        standby = next(host for host in self.lab.hosts if host is not self.holder())
+        self.add(self.one, "route", f"blackhole {standby.ip}")
+        wait_for(lambda: self.rows(standby)[self.two.ip]["state"] == "active", WAIT_S, "the standby has lost the primary")
+        self.open(listener, standby, SHARED)
+
+    def test_z_connections_outlast_the_holder(self):
+        listener = self.listen(self.one, TARGET)
+        self.publish([self.entry([self.one], **ANNOUNCED)])
+        holder = self.holder()
+        pairs = [self.open(listener, host, SHARED) for host in self.lab.hosts if host is not holder]
+        self.wait_known(len(pairs))
+        Balancers.cut_power(holder)
+        for pair in pairs:
+            self.talk(*pair)
 
 
 if __name__ == "__main__":

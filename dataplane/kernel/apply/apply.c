@@ -132,9 +132,14 @@ static uint32_t count_hairpin_ports(const struct dp_mesh *mesh)
 	return count;
 }
 
+static bool needs_hairpin(struct dataplane *dp, const struct dp_mesh *mesh)
+{
+	return count_hairpin_ports(mesh) || (dp->hairpin != HAIRPIN_OFF && servers_use_hairpin(dp));
+}
+
 static int follow_hairpin(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	const bool wanted = count_hairpin_ports(mesh);
+	const bool wanted = needs_hairpin(dp, mesh);
 
 	return hairpin_follow(&dp->hairpin, wanted, wanted ? loader_program(dp, FL_PROGRAM_LOOPBACK) : -1, error);
 }
@@ -187,7 +192,7 @@ static int set_vias(struct dataplane *dp, const struct dp_mesh *mesh)
 	if (dp->tunnel6.alias_be)
 		count += alias_vias(mesh, vias + count);
 	count += ipv6_vias(dp, mesh, vias + count);
-	if (count_hairpin_ports(mesh))
+	if (needs_hairpin(dp, mesh))
 		count += hairpin_vias(mesh, vias + count);
 	err = mesh_parts_set_vias(dp->tables, mesh, vias, count);
 	free(vias);

@@ -11,7 +11,7 @@
 
 enum hairpin_state { HAIRPIN_UNKNOWN, HAIRPIN_OFF, HAIRPIN_ON };
 
-/* wanted: a UDP port is published. program: fl_loopback. Returns 0 or a negative errno. */
+/* wanted: a port or an open connection needs it. program: fl_loopback. Returns 0 or a negative errno. */
 int hairpin_follow(enum hairpin_state *state, bool wanted, int program, struct error *error);
 /* Has somebody removed the filter? hairpin_follow puts it back. */
 bool hairpin_is_lost(enum hairpin_state state);

@@ -243,6 +243,15 @@ static uint32_t count_unusable(const struct lb_director_tables *t, const struct 
 	return count;
 }
 
+bool servers_use_hairpin(struct dataplane *dp)
+{
+	const struct lb_director_tables *t = tables_of(dp);
+
+	if (!t || !attach_has_tc(LB_LOOPBACK_IFINDEX) || xdp_maps_wake_servers(&dp->maps))
+		return false;
+	return director_has_client(t, dp->maps.tables.config->tunnel_be, LB_HAIRPIN_PORT_FIRST, LB_HAIRPIN_SLOTS);
+}
+
 bool servers_work(struct dataplane *dp, bool heard)
 {
 	struct lb_director_tables *t = tables_of(dp);

@@ -44,6 +44,9 @@ int servers_set(struct dataplane *dp, const struct dp_service *service, struct e
 bool servers_need_pool(struct dataplane *dp, const struct dp_service *s);
 int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error);
 
+/* In an apply. Does an open connection to a server take the hairpin? */
+bool servers_use_hairpin(struct dataplane *dp);
+
 /* Once a second, and after events. heard: of routes, neighbours or links. True: apply again. */
 bool servers_work(struct dataplane *dp, bool heard);
 void servers_follow_sync(struct dataplane *dp, bool addresses_changed);

@@ -41,12 +41,12 @@ static void tickle(const struct lb_tables *tables, uint32_t index, const struct 
 	const bool is_one_way = conn->word & LB_CONN_ONE_WAY;
 	const uint32_t ports = is_one_way ? conn->ports : conn->to_ports;
 
-	if (!(conn->word & LB_CONN_RESET))
-		send_both((struct inject_packet){.from = {ends.frontend},
-						 .to = {ends.client},
-						 .from_port = ntohs((uint16_t)(conn->ports >> 16)),
-						 .to_port = ntohs((uint16_t)conn->ports)},
-			  LB_TCP_SYN | LB_TCP_ACK, NULL);
+	/* Even after a reset, which may have been lost, or have answered a peer's tickle in the client's place. */
+	send_both((struct inject_packet){.from = {ends.frontend},
+					 .to = {ends.client},
+					 .from_port = ntohs((uint16_t)(conn->ports >> 16)),
+					 .to_port = ntohs((uint16_t)conn->ports)},
+		  LB_TCP_SYN | LB_TCP_ACK, NULL);
 	send_both((struct inject_packet){.from = {ends.source},
 					 .to = is_one_way ? ip_address_of6(ends.frontend) : way.server,
 					 .from_port = ntohs((uint16_t)ports),

@@ -806,6 +806,11 @@ bool servers_need_pool(struct dataplane *dp, const struct dp_service *s)
 	(void)dp;
 	return s->server_count;
 }
+bool servers_use_hairpin(struct dataplane *dp)
+{
+	(void)dp;
+	return false;
+}
 int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
 	(void)dp, (void)mesh, (void)error;
