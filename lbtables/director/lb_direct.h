@@ -31,7 +31,7 @@ lb_cold uint32_t lb_direct_server_state(struct lb_env *env, uint64_t word)
  * ended. A client's reset before any answer may have ended the server's earlier handshake on the source port, so the repeated SYN
  * keeps that port.
  */
-lb_inline bool lb_direct_is_over(struct lb_env *env, struct lb_directed *d, uint32_t server_state)
+lb_inline bool lb_direct_is_over(struct lb_env *env, struct lb_directed *d, const struct lb_ip *p, uint32_t server_state)
 {
 	const uint64_t word = d->flow.conn.word;
 	const bool keeps_port =
@@ -39,9 +39,9 @@ lb_inline bool lb_direct_is_over(struct lb_env *env, struct lb_directed *d, uint
 
 	if (word & LB_CONN_UDP)
 		return !lb_server_keeps_udp(server_state);
-	if (!d->opening)
+	if (!d->opening || !p->l4)
 		return false;
-	if (server_state == LB_SERVER_ACTIVE && lb_doubt_outlives_syn(env, d))
+	if (server_state == LB_SERVER_ACTIVE && lb_doubt_outlives_syn(env, d, LB_BE32(lb_load32(p->l4 + LB_TCP_SEQ))))
 		return false;
 	if (lb_conn_is_half_open(word))
 		return (word & LB_CONN_CLOSING) && !(word & LB_CONN_ABORTED) && !keeps_port;
@@ -79,7 +79,7 @@ lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *di
 		if ((d->flow.conn.word & LB_CONN_ROUTED) && lb_is_for_kernel(env, d, p->ipv6))
 			return LB_DIRECT_LEAVE;
 		if (!p->icmp &&
-		    (lb_direct_is_over(env, d, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
+		    (lb_direct_is_over(env, d, p, state) || (p->fragment_first && lb_datagram_is_single(env, d->flow.conn.word)))) {
 			if (!lb_conn_remove(env, d->flow.index, d->flow.conn.word))
 				return lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 			d->last = lb_probe_last_of(director, &d->flow.conn, d->now);

@@ -17,8 +17,16 @@
 
 enum { LB_COOKIE_SLACK = 4 }; /* Linux's SYN cookie tolerates a number that is off by 3 */
 
-/* For a SYN that has found a flow. 1: the flow has a FIN or a reset, but stays, so that its server judges the SYN. */
-lb_cold int lb_doubt_outlives_syn(struct lb_env *env, struct lb_directed *d)
+/* Is a SYN with this number a copy of the one that has just opened the connection? */
+lb_inline bool lb_doubt_is_late_syn(const struct lb_directed *d, uint32_t seq)
+{
+	if (seq + 1 != d->record.conn.numbers[0] || (d->record.conn.word & LB_RECORD_ASKED))
+		return false;
+	return lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED;
+}
+
+/* For a SYN with this number that has found a flow. 1: the flow has a FIN or a reset, but stays. */
+lb_cold int lb_doubt_outlives_syn(struct lb_env *env, struct lb_directed *d, uint32_t seq)
 {
 	uint64_t word;
 
@@ -27,11 +35,13 @@ lb_cold int lb_doubt_outlives_syn(struct lb_env *env, struct lb_directed *d)
 	word = d->flow.conn.word;
 	if (!(word & LB_CONN_CLOSING) || !(word & LB_CONN_ANSWERED) || !(lb_conn_options(env, word) & LB_POOL_PROXY))
 		return 0;
-	if ((word & LB_CONN_FINS) == LB_CONN_FINS || (word & LB_CONN_ABORTED))
-		return 0;
-	if (!(word & LB_CONN_RESET))
+	if ((word & LB_CONN_FINS) != LB_CONN_FINS && !(word & LB_CONN_RESET)) /* half-closed */
 		return 1;
-	return lb_record_find(env, d) && (d->record.conn.word & LB_RECORD_DISOWNED);
+	if (!(word & LB_CONN_ESTABLISHED) || !lb_record_find(env, d))
+		return 0;
+	if (lb_doubt_is_late_syn(d, seq))
+		return 1;
+	return (d->record.conn.word & LB_RECORD_DISOWNED) && !(word & LB_CONN_ABORTED);
 }
 
 /* Is d->flow a handshake that succeeds a connection which its server may still have? It leaves the record in d->record. */
@@ -45,16 +55,14 @@ lb_inline bool lb_doubt_succeeds(struct lb_env *env, struct lb_directed *d)
 /* For a SYN on an established flow. The answer to it must differ from a late one to the connection's own SYN. */
 lb_inline int lb_doubt_ask(struct lb_env *env, struct lb_directed *d)
 {
-	bool is_copy;
-
-	if (!lb_record_make(env, d))
+	/* After a FIN, the server's conntrack would forget the connection. No client reopens one that is still in use. */
+	if ((d->flow.conn.word & LB_CONN_FINS) && lb_conn_idle(d->flow.conn.word, d->now) < LB_TICKS_SETTLED)
 		return LB_DIRECT_DROP;
-	is_copy = d->segment.numbers.seq + 1 == d->record.conn.numbers[0];
-	if (is_copy && !(d->record.conn.word & LB_RECORD_ASKED) && lb_conn_idle(d->record.conn.word, d->now) < LB_TICKS_SETTLED)
+	if (!lb_record_make(env, d) || lb_doubt_is_late_syn(d, d->segment.numbers.seq))
 		return LB_DIRECT_DROP;
 	if (!lb_record_mark(env, d, 0, LB_RECORD_ASKED))
 		return LB_DIRECT_DROP;
-	if (is_copy)
+	if (d->segment.numbers.seq + 1 == d->record.conn.numbers[0])
 		lb_segment_options(&d->segment, true);
 	else
 		lb_proxy_lower(d);

@@ -96,8 +96,11 @@ def draw_case(seed, number, ways):
     writes = draw_writes(chance, is_ipv6, has_timestamps)
     opening = chance.choice(("client", "client", "in ACK", "deferred", "server", "both") if writes else ("client", "server", "both"))
     legs = [leg for leg in LEGS if way.forward != "local" or leg not in (TO_SERVER, FROM_SERVER)]
-    return Case(way, VIP6 if is_ipv6 else VIP, has_timestamps, opening, writes, chance.choice((10, 3000)),
-                chance.choice(("", "", "client", "server")), chance.choice((0, 0, 0, 0.1, 0.5)), draw_faults(chance, legs))
+    answer_size, early_fin = chance.choice((10, 3000)), chance.choice(("", "", "client", "server"))
+    full_s = chance.choice((0, 0, 0, 0.1, 0.5))
+    if way.server != "web" and (opening == "server" or not writes):
+        full_s = 0  # with cookies Linux forgets a silent client then, and only a stray segment at the right moment saves it
+    return Case(way, VIP6 if is_ipv6 else VIP, has_timestamps, opening, writes, answer_size, early_fin, full_s, draw_faults(chance, legs))
 
 
 class Connection:

@@ -126,6 +126,16 @@ static void idle_connection_outlives_strays(void **state)
 	}
 }
 
+static void late_copy_of_the_syn_opens_no_flow(void **state)
+{
+	const struct tuple back = open_with_proxy(LB_FORWARD_FULLNAT);
+
+	(void)state;
+	send_tcp(client(1), TCP_RST, FIRST + FAR, 0, 0);
+	assert_dropped(send_tcp(client(1), TCP_SYN, FIRST, 0, 0), LB_REASON_DROP_SERVER_STALE);
+	assert_lives_on(back);
+}
+
 /* The server's last segment of the old connection is still on its way. */
 static void client_that_resets_reopens_at_once(void **state)
 {
@@ -208,9 +218,9 @@ static void no_history_opens_a_second_gap(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    CASE(client_cannot_write_the_header),  CASE(server_that_refuses_the_header_gets_few),
-	    CASE(idle_connection_outlives_strays), CASE(client_that_resets_reopens_at_once),
-	    CASE(no_history_opens_a_second_gap),
+	    CASE(client_cannot_write_the_header),     CASE(server_that_refuses_the_header_gets_few),
+	    CASE(idle_connection_outlives_strays),    CASE(late_copy_of_the_syn_opens_no_flow),
+	    CASE(client_that_resets_reopens_at_once), CASE(no_history_opens_a_second_gap),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
