@@ -208,6 +208,16 @@ lb_global int fl_skb_edit(struct __sk_buff *skb)
 	return lb_direct_onward(d);
 }
 
+/* Is an answer with these addresses for the node itself, at any of its links? */
+lb_global int fl_skb_answers_node(struct __sk_buff *skb, uint64_t addrs)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+
+	if (!config || !lb_is_machines_address(FL_LOOKUP(fl_director_state, 0), (uint32_t)(addrs >> 32)))
+		return 0;
+	return fl_lookup_route(skb, config, &FL_CPU(directed)->fib, addrs, 0, LB_PROTO_TCP, 0) == BPF_FIB_LKUP_RET_NOT_FWDED;
+}
+
 /* LB_DIRECT_ICMP or LB_DIRECT_RESET. By route, because the frame may have come through the cutter. */
 lb_global int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 {
@@ -233,6 +243,8 @@ lb_global int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 		if (bpf_skb_change_tail(skb, LB_RESET_FRAME, 0))
 			return TC_ACT_SHOT;
 	}
+	if (fl_is_cutter(skb->ifindex) && fl_skb_answers_node(skb, lb_swap_addrs(p.addrs)))
+		return fl_skb_to_loopback(skb);
 	return fl_skb_to_client(skb, config, p.saddr_be);
 }
 

@@ -156,7 +156,7 @@ lb_inline bool lb_dial_reaches_holder(struct lb_env *env, const struct lb_dial *
 {
 	const struct lb_config *config = lb_env_config(env);
 
-	if (!config || !dial->home || !(options & LB_POOL_BY_ARP) || (options & LB_POOL_NO_HAIRPIN))
+	if (!config || !(options & LB_POOL_BY_ARP) || (options & LB_POOL_NO_HAIRPIN))
 		return false;
 	if (!port.access)
 		return true;

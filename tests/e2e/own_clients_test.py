@@ -19,7 +19,7 @@ from lab.tools import BUILD, program
 
 PORT, TARGET, OTHER = 8100, 8101, 8102
 SLOTS = 1 << 14  # LB_HAIRPIN_SLOTS
-SHARED = "10.99.0.200"
+SHARED, INNER = "10.99.0.200", "10.97.0.200"
 ANNOUNCED = {"addresses": [SHARED], "announce": "arp", "sources": [SHARED]}
 CONNECT = """import socket, sys
 made = socket.create_connection((sys.argv[1], int(sys.argv[2])), 20)
@@ -154,6 +154,8 @@ class StaticDpdkTest(StaticTest):
 
 
 class ClusterTest(OwnClients, Cluster, unittest.TestCase):
+    servers = ("one", "two", "inner")
+
     def publish(self, services):
         self.apply(services)
         if "announce" in services[0]:
@@ -190,6 +192,9 @@ class ClusterTest(OwnClients, Cluster, unittest.TestCase):
         for host in self.lab.hosts:
             self.check_switch(host, (SHARED,), PORT, **ANNOUNCED)
             self.doCleanups()
+
+    def test_address_on_a_second_link(self):
+        self.check_switch(self.inner, (INNER,), addresses=[INNER], announce="arp", sources=[INNER])
 
     def test_rules_keep_the_nodes_out(self):
         self.check_switch(self.one, (SHARED,), forward="nat", addresses=[SHARED], announce="arp", allow=[self.client.ip])
