@@ -164,7 +164,7 @@ static json_t *row_of(const struct static_service *s, const struct server_row *r
 	const struct static_backend *b = mesh_find_backend(s, row->address, ntohs(row->entry.port_be));
 	const bool fails = row->check && !row->check->usable;
 	const bool is_up =
-	    !fails && row->entry.ifindex && row->entry.state != LB_SERVER_FAILED && row->entry.state != LB_SERVER_EJECTED;
+	    !fails && row->entry.ifindex && !lb_server_has_failed(row->entry.state) && row->entry.state != LB_SERVER_EJECTED;
 	const char *reason = is_up ? NULL : reason_of(b, row);
 	const char *name = NULL, *state = "removed";
 	int weight = row->entry.weight;

@@ -77,6 +77,7 @@ static const char *state_of(const struct lb_server *entry, const struct names_ba
 	case LB_SERVER_DRAIN:
 		return "drain";
 	case LB_SERVER_FAILED:
+	case LB_SERVER_CLOSED:
 		return !entry->weight || (known && strcmp(known->state, "drain") == 0) ? "drain" : "failed";
 	case LB_SERVER_EJECTED:
 		return "ejected";
@@ -209,7 +210,7 @@ static void describe(struct server_list *list, struct server_row *row, const str
 	}
 	row->known = known;
 	row->outlier = outlier_report_find(&list->outliers, row->service, real, port);
-	if (row->outlier && row->outlier->ejected && (row->entry.state == LB_SERVER_FAILED || row->entry.state == LB_SERVER_DOWN))
+	if (row->outlier && row->outlier->ejected && (lb_server_has_failed(row->entry.state) || row->entry.state == LB_SERVER_DOWN))
 		row->state = "ejected";
 	row->check = check_verdicts_find(&list->verdicts, row->service, row->address, port);
 	if (row->check && row->check->health.state == CHECK_UNCHECKED)

@@ -92,6 +92,16 @@ static bool has_failures(const struct check_verdicts *verdicts)
 	return false;
 }
 
+/* Would any client's completed handshake pass this check? */
+static bool is_only_handshake(const struct check_spec *all)
+{
+	if (!all || all->request.type != CHECK_TCP || all->request.port || ip_address_is_set(all->address))
+		return false;
+	if (all->more && all[1].role == CHECK_REQUEST)
+		return false;
+	return !all->request.send.size && !all->request.expect.size && !all->request.regex[0];
+}
+
 /* The library's caller may have marked an entry itself. */
 static void mark_server(const struct supervised *service, const struct check_verdict *verdict, struct static_backend *server)
 {
@@ -100,6 +110,7 @@ static void mark_server(const struct supervised *service, const struct check_ver
 
 	server->failed = entry->failed;
 	server->is_pending = entry->is_pending;
+	server->is_closed = false;
 	if (server->state == DP_DOWN || (entry->failed && !entry->is_pending))
 		return;
 	if (service->cannot_check) {
@@ -107,6 +118,8 @@ static void mark_server(const struct supervised *service, const struct check_ver
 	} else if (verdict && !check_verdict_admits(verdict)) {
 		server->failed = true;
 		server->is_pending = resets && verdict->health.state == CHECK_PENDING;
+		if (!resets && !verdict->yields && !entry->failed)
+			server->is_closed = is_only_handshake(entry->check ?: service->configured.check);
 	}
 }
 
@@ -137,7 +150,7 @@ static uint64_t digest_of_states(const struct static_service *in_force)
 	for (uint32_t i = 0; i < in_force->backend_count; i++) {
 		const struct static_backend *b = &in_force->backends[i];
 		const uint64_t words[] = {digest, b->weight | (uint64_t)b->state << 16 | (uint64_t)b->failed << 24 |
-						      (uint64_t)b->is_pending << 25};
+						      (uint64_t)b->is_pending << 25 | (uint64_t)b->is_closed << 26};
 
 		digest = ring_name(words, sizeof(words));
 	}

@@ -167,6 +167,8 @@ static uint8_t server_state(const struct static_service *service, const struct s
 
 	if (!b->failed)
 		return states[b->state];
+	if (b->is_closed && b->state == DP_ACTIVE && b->weight && b->forward < LB_FORWARD_DR)
+		return LB_SERVER_CLOSED;
 	return b->is_pending ? LB_SERVER_FAILED : director_failed_state(&service->server_options);
 }
 

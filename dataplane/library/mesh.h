@@ -77,6 +77,7 @@ struct static_backend {
 	uint16_t record_weight;   /* of its SRV record, which multiplies that of the name; 0: none */
 	bool failed;              /* by its health check */
 	bool is_pending;          /* with failed: only for lack of a first result, so it keeps its connections */
+	bool is_closed;           /* with failed: its check asks no more than a client's handshake does */
 	uint32_t max_connections; /* 0: the service's */
 	struct check_spec *check; /* NULL: the service's */
 	char *check_text;

@@ -269,6 +269,7 @@ static bool is_same_backend(const struct static_backend *a, const struct static_
 		like.weight = like.file_weight = b->weight;
 		like.failed = b->failed;
 		like.is_pending = b->is_pending;
+		like.is_closed = b->is_closed;
 	}
 	if (for_rules && (a->node == MESH_NO_NODE || *a->interface))
 		like.state = like.file_state = b->state;

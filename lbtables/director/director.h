@@ -27,7 +27,7 @@ struct director_server {
 	uint32_t max_connections; /* 0: the service's */
 	uint16_t weight;          /* 0 drains */
 	uint8_t forward;          /* enum lb_forward */
-	uint8_t state;            /* LB_SERVER_ACTIVE, _DRAIN, _FAILED, _DOWN or _EJECTED */
+	uint8_t state;            /* LB_SERVER_ACTIVE, _DRAIN, _FAILED, _CLOSED, _DOWN or _EJECTED */
 	bool backup;              /* takes new flows only while no other server does */
 	bool is_director;         /* as in struct lb_server */
 	uint16_t rank;            /* of a backup: it takes new flows only while none of a lower rank does */

@@ -229,7 +229,14 @@ enum lb_server_state {
 	/* It fails handshakes. It keeps its place in the ring and takes UDP, but a SYN only as a retry's last resort. */
 	LB_SERVER_EJECTED,
 	LB_SERVER_DISMISSED, /* removed, and its connections are reset */
+	/* Failed, by a check that is only a handshake. A client's handshake shows as much, so a refused client may try it. */
+	LB_SERVER_CLOSED,
 };
+
+lb_inline bool lb_server_has_failed(uint32_t state)
+{
+	return state == LB_SERVER_FAILED || state == LB_SERVER_CLOSED;
+}
 
 lb_inline bool lb_server_is_removed(uint32_t state)
 {
@@ -461,7 +468,8 @@ enum lb_resort {
 	LB_RESORT_FAILED = 1 << 0, /* those that have just failed */
 	LB_RESORT_EJECTED = 1 << 1,
 	LB_RESORT_STANDBY = 1 << 2,
-	LB_RESORT_ALL = (1 << 3) - 1,
+	LB_RESORT_CLOSED = 1 << 3,
+	LB_RESORT_ALL = (1 << 4) - 1,
 };
 
 /* The state of a scheduler's scan (lb_pool.h). */

@@ -28,6 +28,8 @@ lb_inline bool lb_pool_admits(struct lb_env *env, struct lb_pick *pick, uint32_t
 		return false;
 	if (state == LB_SERVER_EJECTED)
 		return pick->resort & LB_RESORT_EJECTED;
+	if (state == LB_SERVER_CLOSED)
+		return pick->resort & LB_RESORT_CLOSED;
 	if (state != LB_SERVER_ACTIVE && (state != LB_SERVER_STANDBY || !(pick->resort & LB_RESORT_STANDBY)))
 		return false;
 	return (pick->resort & LB_RESORT_FAILED) || !lb_has_just_failed(lb_env_state(env), id, pick->port_be, pick->now);

@@ -249,7 +249,7 @@ lb_inline bool lb_retry_leaves(const struct lb_directed *d, uint32_t state, uint
 		return true;
 	if (word & LB_CONN_ANSWERED)
 		return false;
-	if (state == LB_SERVER_EJECTED) /* a retry may have come here as a last resort */
+	if (state == LB_SERVER_EJECTED || state == LB_SERVER_CLOSED) /* a retry may have come here as a last resort */
 		return !history || idle > 0;
 	return state == LB_SERVER_FAILED || (idle > 0 && !(word & LB_CONN_ONE_WAY));
 }
@@ -281,7 +281,8 @@ lb_cold int lb_retry_judge(struct lb_env *env, struct lb_directed *d)
 		return LB_RETRY_STAYS;
 	if (d->flow.conn.word & LB_CONN_AWAITED) /* one lost SYN is no reason for an ejected server or a backup */
 		return lb_retry_find_other(env, d, LB_RESORT_FAILED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
-	return lb_retry_find_other(env, d, LB_RESORT_ALL) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
+	/* A closed server would refuse a client that an overloaded one only keeps waiting. */
+	return lb_retry_find_other(env, d, LB_RESORT_ALL & ~LB_RESORT_CLOSED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
 }
 
 /* After LB_RETRY_MOVES, once this CPU has removed the client's entry. */

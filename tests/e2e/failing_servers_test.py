@@ -158,6 +158,15 @@ class FailingServers(Premises):
             self.restart_all()
         self.judge(arrivals, refuses=True)
 
+    def test_first_restart_outlasts_the_check(self):
+        """The second server stops before the first has passed its checks again."""
+        with self.clients() as arrivals:
+            self.kill(self.one)
+            self.wait_out("failed")
+            self.start(self.one)
+            self.kill_and_restart(self.two, 1)
+        self.judge(arrivals)
+
 
 class StaticTest(FailingServers, unittest.TestCase):
     @classmethod
@@ -215,6 +224,13 @@ class StaticTest(FailingServers, unittest.TestCase):
                 server.programs.kill()
             wait_for(lambda: sorted(row["state"] for row in json.loads(self.node.fairlead("backends", "--json")))
                      == ["active", *["ejected"] * 3], WAIT_S, "one server is left")
+
+    def test_no_retry_goes_to_a_server_that_fails_a_stricter_check(self):
+        first, second = self.mesh["services"][0]["backends"]
+        for check in ({"type": "tcp", "port": 81}, {"type": "http", "path": "/static/missing"}):
+            with self.subTest(check), self.changed(backends=[first | {"check": check}, second | {"port": 81}], check={"type": "none"}):
+                self.wait_out("failed")
+                self.assertRaises(ConnectionRefusedError, connect, self.client, self.address, self.port)
 
     def test_control_without_retries_fails(self):
         with self.changed(retries=0, eject="off"), self.clients() as arrivals:

@@ -9,7 +9,7 @@ from lab import wait_for
 from lab.tools import BUILD
 
 from . import changes, faults, members, names, servers
-from .budgets import BLACKOUT, COMMAND, DEATH, LOSSY, ORDERLY, SERVER, STANDBY
+from .budgets import BLACKOUT, CHECK_S, COMMAND, DEATH, LOSSY, ORDERLY, SERVER, STANDBY
 from .events import WATCH_S, event, strike, suffer
 from .plan import LAYOUTS
 
@@ -435,6 +435,15 @@ def servers_restart(site):
     for seconds in (0, 0.3, 1):
         with event(site, "all servers restart in turn", SERVER):
             servers.restart_all(site, seconds)
+
+
+@scene()
+def server_restarts_slowly(site):
+    """A server is away until its check has failed. The other one stops before the first has passed again."""
+    with event(site, "the servers restart in turn, the first one slowly", SERVER):
+        for number, seconds in ((1, CHECK_S), (2, 1)):
+            with servers.restarted(site, number):
+                time.sleep(seconds)
 
 
 @scene()

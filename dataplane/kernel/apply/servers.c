@@ -235,7 +235,7 @@ static uint32_t count_unusable(const struct lb_director_tables *t, const struct 
 	for (uint32_t id = 1; id < (t->server_count ?: LB_SERVERS_MAX); id++) {
 		const uint8_t state = t->servers[id].state;
 
-		if (state == LB_SERVER_DRAIN || state == LB_SERVER_FAILED || state == LB_SERVER_DOWN)
+		if (state == LB_SERVER_DRAIN || lb_server_has_failed(state) || state == LB_SERVER_DOWN)
 			count++;
 		else if (state == LB_SERVER_ACTIVE)
 			count += (uint32_t)(routes->unreachable[id / 64] >> id % 64 & 1);

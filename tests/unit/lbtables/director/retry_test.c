@@ -185,6 +185,25 @@ static void ejected_server_is_the_last_resort_of_its_backup(void **state)
 	assert_int_equal(server_of(client(1), TCP_SYN), 1);
 }
 
+static void closed_server_gets_only_refused_clients(void **state)
+{
+	(void)state;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "111");
+	servers[1].state = LB_SERVER_FAILED;
+	servers[2].state = LB_SERVER_CLOSED;
+	apply();
+	for (uint32_t n = 1; n <= 20; n++) {
+		assert_int_equal(refuse(n), 3);
+		assert_int_equal(server_of(client(n), TCP_SYN), 2);
+		assert_int_equal(server_of(client(n), TCP_SYN), 2); /* from XDP to tc */
+		assert_int_equal(server_of(client(n), 0), 3);
+	}
+	for (int syns = 0; syns < 4; syns++) {
+		assert_int_equal(server_of(client(0), TCP_SYN), 3);
+		pass(2);
+	}
+}
+
 static void server_that_leaves_loses_its_connections(void **state)
 {
 	struct outcome seen;
@@ -255,6 +274,7 @@ int main(void)
 	    CASE(writer_that_refuses_sends_no_client_to_its_backup),
 	    CASE(backup_is_the_last_resort),
 	    CASE(ejected_server_is_the_last_resort_of_its_backup),
+	    CASE(closed_server_gets_only_refused_clients),
 	    CASE(server_that_leaves_loses_its_connections),
 	    CASE(drain_waits_for_each_use),
 	};
