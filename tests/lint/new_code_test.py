@@ -23,7 +23,7 @@ import history
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 FIRST_RELEASE = "53aaa27"
-LINTED = "56263e7d"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
+LINTED = "6d85f264"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
 BATCH = 4  # files for one clang-tidy
 PARTS = 12
 
