@@ -11,7 +11,8 @@ import time
 
 from runner.report import Result
 
-SILENCE_S_MAX = 420  # a test, or the boot: much longer than any takes on a busy machine
+SILENCE_S_MAX = 420  # without a line from a test, or from the boot
+SILENCES_MAX = 3  # a test that goes on printing may take so many times as long
 CONSOLE_LINES = 40
 MEMORY_MIB = 768
 INTERPRETER = ["-accel", "tcg", "-cpu", "Westmere"]
@@ -60,15 +61,19 @@ def run(kernel, initramfs, tests, folder, stop, options=()):
     machine = start(kernel, initramfs, tests, folder, options)
     try:
         since, told = time.monotonic(), 0
+        heard, length = since, 0
         while waiting and not stop.is_set():
             over = machine.poll() is not None
             said = (folder / "said").read_text(errors="replace") if (folder / "said").exists() else ""
+            if len(said) > length:
+                heard, length = time.monotonic(), len(said)
             ended = re.findall(r"^=== start (\S+)\n(.*?)^=== end \1 (\d+)$", said.replace("\r", ""), re.MULTILINE | re.DOTALL)
             for test, output, status in ended[told:]:
                 yield Result(tests[test], "failed" if int(status) else "passed", time.monotonic() - since, output)
                 waiting.remove(test)
                 since, told = time.monotonic(), told + 1
-            if waiting and (over or time.monotonic() - since > SILENCE_S_MAX):
+            is_stuck = time.monotonic() > min(heard + SILENCE_S_MAX, since + SILENCES_MAX * SILENCE_S_MAX)
+            if waiting and (over or is_stuck):
                 yield Result(tests[waiting[0]], "failed", time.monotonic() - since, _last_words(folder, said, over))
                 return
             stop.wait(0.2)
@@ -82,6 +87,7 @@ def _last_words(folder, said, over):
     def tail(name):
         path = folder / name
         return "\n".join(path.read_text(errors="replace").splitlines()[-CONSOLE_LINES:]) if path.exists() else ""
-    return "\n".join(["the guest ended" if over else f"no end after {SILENCE_S_MAX} s", "the rest was not run",
+    return "\n".join(["the guest ended" if over else f"no line for {SILENCE_S_MAX} s, or no end after {SILENCES_MAX * SILENCE_S_MAX} s",
+                      "the rest was not run",
                       tail("qemu"), "-- the test said:", said.rpartition("=== start")[2], "-- the console's end:",
                       tail("console")])
