@@ -84,6 +84,8 @@ class Bursts:
         switch.run(["clang-19", "-O2", "-target", "bpf", f"-DPORT={port}", f"-DLAST_BYTE={cls.web.ip.split('.')[3]}", "-x", "c", "-c", "-",
                     "-o", program], input=REDIRECT)
         switch.run(f"ip link set {cls.node.name} xdpdrv obj {program} sec xdp")
+        # Linux 6.18 redirects to a veth only if its peer has got GRO while it was up.
+        cls.web.run("ethtool -K eth0 gro off && ethtool -K eth0 gro on")
         cls.node.run(POLL_IN_BATCHES)
 
     def results(self, arrivals, port, padding):
