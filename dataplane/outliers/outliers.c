@@ -201,6 +201,15 @@ static bool is_due(const struct outliers *o, const struct watched *w, bool is_su
 	return w->rule.attempts >= w->policy.after || (o->view && watched_has_just_failed(w, o->view));
 }
 
+/* Only a probe from an announced source looks at the published ports. */
+static bool needs_ports(const struct outliers *o)
+{
+	for (size_t i = 0; i < o->now.count; i++)
+		if (ip_address_is_set(o->now.at[i].source.announced))
+			return true;
+	return false;
+}
+
 static void look(struct outliers *o, int64_t now_ms)
 {
 	const bool surveys = now_ms >= o->surveys_ms;
@@ -211,6 +220,8 @@ static void look(struct outliers *o, int64_t now_ms)
 		close_view(o);
 		if (dp_view_glance(o->options.pin_dir, o->options.run_dir, &o->view, NULL))
 			o->view = NULL;
+		else if (!needs_ports(o))
+			dp_view_release_ports(o->view);
 		if (!o->has_probed && !o->probe_count)
 			raw_taps_close(&o->taps, o->events);
 		o->has_probed = false;

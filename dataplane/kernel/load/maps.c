@@ -251,6 +251,12 @@ static void fill_tables(struct xdp_maps *m)
 	};
 }
 
+void xdp_maps_release_ports(struct xdp_maps *m)
+{
+	unmap(m, XDP_MAP_PORTS);
+	m->tables.ports = NULL;
+}
+
 void xdp_maps_reach_server_flows(struct xdp_maps *m)
 {
 	m->has_server_flows = true;

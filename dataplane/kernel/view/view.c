@@ -76,6 +76,11 @@ void dp_view_reach_server_flows(struct dp_view *view)
 	xdp_maps_reach_server_flows(&view->maps);
 }
 
+void dp_view_release_ports(struct dp_view *view)
+{
+	xdp_maps_release_ports(&view->maps);
+}
+
 void dp_view_close(struct dp_view *view)
 {
 	if (!view)
