@@ -32,6 +32,9 @@ enum {
 /* A SYN without a history may meet the same server again, and Linux sends its second one before the daemon can eject that. */
 enum { LB_QUICK_REFUSALS = 2 };
 
+/* Refusals are timed in units of about a millisecond. A SYN that has waited for its timer (RFC 6298) comes after a longer pause. */
+enum { LB_REFUSAL_TIME_SHIFT = 20, LB_REFUSAL_PAUSE = 450 };
+
 /* Is this a server's reset of a SYN? A SYN-ACK before it may have been lost, or a forged handshake's. */
 lb_inline bool lb_is_refusal(uint64_t word, uint32_t tcp_flags)
 {
@@ -154,11 +157,15 @@ lb_inline bool lb_history_has_moved(uint32_t history, uint64_t word)
 }
 
 /*
- * Counts a refusal, and returns how many have had its number. A NAT router forgets a connection whose client resets the stray ACK,
- * and may give each repeated SYN another port, which has no history. So this entry's key has the number in place of the ports.
+ * Counts a refusal, and leaves the entry of those with its number in d->record. A NAT router forgets a connection whose client
+ * resets the stray ACK, and may give each repeated SYN another port, which has no history. So this entry's key has the number in
+ * place of the ports.
+ *
+ *   numbers[0]  the count     numbers[1]  the time of the last one     to_ports  1: it came without a pause after another
  */
-lb_inline uint32_t lb_retry_count_refusal(struct lb_env *env, struct lb_directed *d)
+lb_inline void lb_retry_count_refusal(struct lb_env *env, struct lb_directed *d)
 {
+	const uint32_t time = (uint32_t)(lb_env_now_ns(env) >> LB_REFUSAL_TIME_SHIFT);
 	struct lb_conn *entry = &d->record.conn;
 	uint32_t count = 0;
 
@@ -166,25 +173,39 @@ lb_inline uint32_t lb_retry_count_refusal(struct lb_env *env, struct lb_directed
 	entry->ports = d->segment.numbers.ack;
 	if (lb_conn_find(env, &d->record)) {
 		if (d->flow.conn.word & LB_CONN_ABORTED) /* the frame comes a second time */
-			return entry->numbers[0];
+			return;
 		if (lb_conn_idle(entry->word, d->now) < LB_TICKS_REFUSED)
 			count = entry->numbers[0];
 		if (!lb_conn_remove(env, d->record.index, entry->word))
-			return count;
+			return;
 	}
+	entry->to_ports = count && time - entry->numbers[1] < LB_REFUSAL_PAUSE;
 	entry->numbers[0] = count + 1;
-	entry->numbers[1] = entry->to_ports = 0;
+	entry->numbers[1] = time;
 	entry->word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
 	lb_conn_insert(env, &d->record);
-	return count + 1;
 }
 
 /*
- * For a refusal of d->flow's SYN. 1: the client is not to learn of it.
+ * After lb_retry_count_refusal. Is a server that has just failed, or is out, still worth a try? It may be back, as in a rolling
+ * restart, but a client must also learn soon if all refuse. The first row that fits decides.
  *
- * Any other server is worth one try, because it may be back since it last failed. After that try, only a server that has not just
- * failed is, so that a client learns soon if all refuse.
+ *   the handshake                                                  is worth it
+ *   has no history, and was refused again and again                no
+ *   has met only one server                                        yes
+ *   has met two, and the first was silent or refused a while ago   yes
+ *   any                                                            no
  */
+lb_inline bool lb_retry_takes_last_resort(const struct lb_directed *d, uint32_t history)
+{
+	if (!history)
+		return d->record.conn.numbers[0] <= LB_QUICK_REFUSALS;
+	if (!lb_history_has_moved(history, d->flow.conn.word))
+		return true;
+	return (history & LB_HISTORY_RETRIES) == LB_HISTORY_RETRY && !d->record.conn.to_ports;
+}
+
+/* For a refusal of d->flow's SYN. 1: the client is not to learn of it. */
 lb_cold int lb_retry_withholds(struct lb_env *env, struct lb_directed *d)
 {
 	uint32_t history, refusals;
@@ -196,14 +217,14 @@ lb_cold int lb_retry_withholds(struct lb_env *env, struct lb_directed *d)
 		lb_failure_note(lb_env_state(env), lb_conn_server(d->flow.conn.word), lb_retry_port_be(&d->flow.conn), d->now);
 		return 0;
 	}
-	if (!lb_retry_find_other(env, d, lb_history_has_moved(history, d->flow.conn.word) ? LB_RESORT_STANDBY : LB_RESORT_ALL))
+	if (!lb_retry_find_other(env, d, LB_RESORT_ALL))
 		return 0;
-	refusals = lb_retry_count_refusal(env, d);
-	if (refusals <= LB_QUICK_REFUSALS)
-		return 1;
-	if (!lb_retry_is_allowed(env, d->flow.conn.word, (refusals - LB_QUICK_REFUSALS) * LB_HISTORY_RETRY))
+	lb_retry_count_refusal(env, d);
+	refusals = d->record.conn.numbers[0];
+	if (refusals > LB_QUICK_REFUSALS &&
+	    !lb_retry_is_allowed(env, d->flow.conn.word, (refusals - LB_QUICK_REFUSALS) * LB_HISTORY_RETRY))
 		return 0;
-	return history || lb_retry_find_other(env, d, LB_RESORT_STANDBY);
+	return lb_retry_takes_last_resort(d, history) || lb_retry_find_other(env, d, LB_RESORT_STANDBY);
 }
 
 /*

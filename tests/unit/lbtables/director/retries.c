@@ -187,6 +187,19 @@ static bool all_refuse(const struct world *w)
 	return true;
 }
 
+/* A rolling restart between a client's first two SYNs: the server that has failed it is back, and the next one stops. */
+static void maybe_restart_next(struct world *w, const struct handshake *h, uint32_t failed)
+{
+	const bool has_paused = w->bed->env.now_ns - h->began_ns >= BED_SECOND;
+
+	if (h->syns > 1 || !has_paused || count_failing(w) != 1 || retries_of(w) < LB_RETRIES_DEFAULT)
+		return;
+	if (w->service.balancing.affinity_s || below(w, 3))
+		return;
+	w->health[failed] = WELL;
+	w->health[(failed + 1) % w->service.server_count] = REFUSES;
+}
+
 static void judge(struct world *w, const struct handshake *h, enum result result)
 {
 	const bool is_held = h->reader || (w->service.balancing.affinity_s && !w->ejects);
@@ -195,6 +208,8 @@ static void judge(struct world *w, const struct handshake *h, enum result result
 
 	if (all_refuse(w))
 		BED_CHECK(result == REFUSED && h->syns <= 1 + retries_of(w) + further_syns);
+	if (w->service.server_count == 2 && w->health[0] == REFUSES && w->health[1] == REFUSES && h->is_quick && !further_syns)
+		BED_CHECK(h->syns <= 2);
 	if (!count_failing(w))
 		BED_CHECK(result == CONNECTED && h->syns == 1);
 	if (count_failing(w) == 1 && has_retries && !is_held)
@@ -235,6 +250,7 @@ static void shake_hands(struct world *w)
 	BED_CHECK(retries_of(w) || result != STRAY);
 	while (result < CONNECTED && h.syns < SYNS_MAX) {
 		await_repetition(w, &h, result);
+		maybe_restart_next(w, &h, index_of(&request));
 		result = send_syn(w, &h, &request);
 	}
 	judge(w, &h, result);
