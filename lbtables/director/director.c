@@ -8,14 +8,12 @@
 
 #include "lbtables/director/lb_conn6.h"
 #include "lbtables/director/lb_filter.h"
-#include "lbtables/director/roles.h"
+#include "lbtables/director/pool_plan.h"
 #include "lbtables/lb_limits.h"
 #include "lbtables/rules/ring.h"
 #include "lbtables/write/address6.h"
-#include "lbtables/write/extent.h"
 
 enum {
-	CELL_UNIT = 32,
 	DIGEST_STALE = 2, /* no plan's, so the next writer writes the cells again; with 0 the pool could be freed */
 	/* A ring keeps its size while servers come and go, because another size moves every client. */
 	RING_SIZE_SMALL = 16411,
@@ -131,167 +129,12 @@ uint32_t director_find(const struct lb_director_tables *t, uint64_t name)
 	return 0;
 }
 
-/* What director_set_service works out before it changes anything. Servers are in the pool's order. */
-struct plan {
-	uint32_t pool, count, ring_size;
-	uint64_t members, ring, digest;
-	bool keeps_members;
-	const struct director_server *server[LB_POOL_SERVERS_MAX];
-	uint16_t id[LB_POOL_SERVERS_MAX];
-	uint8_t state[LB_POOL_SERVERS_MAX];
-	struct ring_backend shares[LB_POOL_SERVERS_MAX];
-	uint16_t owners[]; /* ring_size; by position */
-};
-
-static bool has_same_endpoint(const struct lb_server *entry, const struct director_server *s)
-{
-	if (entry->port_be != s->port_be)
-		return false;
-	if (s->addr_be)
-		return entry->addr_be == s->addr_be && !lb_server_is_ipv6(entry);
-	return lb_addr6_equal(entry->addr6, address6_pack(&s->address6));
-}
-
-static bool is_same(const struct lb_server *entry, const struct director_server *s)
-{
-	return has_same_endpoint(entry, s) && entry->forward == s->forward && entry->tunnel_port_be == s->tunnel_port_be;
-}
-
 static bool has_ipv6_server(const struct director_service *service)
 {
 	for (uint32_t i = 0; i < service->server_count; i++)
 		if (!service->servers[i].addr_be)
 			return true;
 	return false;
-}
-
-/* States and shares of the ring. Names leave forward out, so that nodes that reach a server differently agree. */
-static int plan_servers(struct plan *plan, const struct director_service *service)
-{
-	const struct director_server *best;
-
-	for (uint32_t i = 0; i < plan->count; i++) {
-		const struct director_server *s = plan->server[i] = &service->servers[plan->count - 1 - i];
-
-		if (s->is_director && s->forward == LB_FORWARD_LOCAL) { /* for lb_pool_own */
-			plan->server[i] = plan->server[0];
-			plan->server[0] = s;
-		}
-	}
-	best = roles_find_best(plan->server, plan->count);
-	for (uint32_t i = 0; i < plan->count; i++) {
-		const struct director_server *s = plan->server[i];
-		const struct lb_addr6 addr6 = address6_pack(&s->address6);
-		const uint64_t identity[] = {(uint64_t)s->port_be << 32 | s->addr_be, addr6.half[0], addr6.half[1]};
-
-		plan->state[i] = roles_state(service, s, best);
-		plan->shares[i].name = ring_name(identity, s->addr_be ? sizeof(*identity) : sizeof(identity));
-		plan->shares[i].weight = roles_is_in_ring(service, s, best) ? s->weight : 0;
-		for (uint32_t j = 0; j < i; j++)
-			if (plan->shares[j].name == plan->shares[i].name)
-				return -EINVAL;
-	}
-	return 0;
-}
-
-/* Ids go round within the present table, so that servers which come and go do not make it grow. */
-static uint32_t id_count(const struct lb_director_tables *t)
-{
-	return t->server_count ?: LB_SERVERS_MAX;
-}
-
-/* A server keeps its entry, also a removed one that returns. A free entry has a flow if a CPU was slow to add it. */
-static int plan_ids(const struct lb_director_tables *t, struct plan *plan)
-{
-	uint32_t next = t->director->next_server, looked = 0;
-
-	for (uint32_t id = 1; id < LB_SERVERS_MAX; id++) {
-		if (t->servers[id].pool != plan->pool || t->servers[id].state == LB_SERVER_FREE)
-			continue;
-		for (uint32_t i = 0; i < plan->count; i++)
-			if (is_same(&t->servers[id], plan->server[i]))
-				plan->id[i] = (uint16_t)id;
-	}
-	for (uint32_t i = plan->count; i-- > 0;) {
-		while (!plan->id[i]) {
-			if (looked++ == id_count(t))
-				return -EMFILE;
-			next = (next + 1) % id_count(t);
-			if (next && t->servers[next].state == LB_SERVER_FREE && !lb_read_once(lb_director_load(t, next)))
-				plan->id[i] = (uint16_t)next;
-		}
-	}
-	return 0;
-}
-
-/* With the same servers in the same order, the pool keeps its ids and cells, and no other entry need be read. */
-static bool plan_in_place(const struct lb_director_tables *t, struct plan *plan)
-{
-	const struct lb_pool *pool = &t->pools[plan->pool];
-
-	if (!t->cells || lb_run_count(pool->members) != plan->count || lb_run_count(pool->ring) != plan->ring_size)
-		return false;
-	for (uint32_t i = 0; i < plan->count; i++)
-		if (!is_same(&t->servers[t->cells[lb_run_first(pool->members) + i]], plan->server[i]))
-			return false;
-	memcpy(plan->id, &t->cells[lb_run_first(pool->members)], plan->count * sizeof(*plan->id));
-	plan->members = pool->members;
-	plan->ring = pool->ring;
-	return true;
-}
-
-static uint32_t units_of(uint32_t count)
-{
-	return (count + CELL_UNIT - 1) / CELL_UNIT;
-}
-
-/* A run stays in place while it needs as many units. moves: only if there is no other room. */
-static int plan_run(struct extent *cells, uint64_t old, uint32_t count, bool moves, uint64_t *run)
-{
-	const bool fits = units_of(count) == units_of(lb_run_count(old));
-	uint32_t first = count ? EXTENT_NONE : 0;
-
-	if (count && (moves || !fits))
-		first = extent_take(cells, count);
-	if (first == EXTENT_NONE && fits)
-		first = lb_run_first(old);
-	*run = (uint64_t)count << 32 | first;
-	return first == EXTENT_NONE ? -ENOSPC : 0;
-}
-
-static int plan_cells(const struct lb_director_tables *t, struct plan *plan)
-{
-	const struct lb_pool *pool = &t->pools[plan->pool];
-	struct extent cells;
-	int err = extent_init(&cells, t->cell_count, CELL_UNIT);
-
-	if (err)
-		return err;
-	for (const struct lb_pool *p = t->pools; p < t->pools + LB_POOLS_MAX; p++) {
-		if (lb_run_count(p->members))
-			extent_mark(&cells, lb_run_first(p->members), lb_run_count(p->members));
-		if (lb_run_count(p->ring))
-			extent_mark(&cells, lb_run_first(p->ring), lb_run_count(p->ring));
-	}
-	err = plan_run(&cells, pool->ring, plan->ring_size, false, &plan->ring);
-	if (!err) /* a scan of members that shift in place could miss the only usable one */
-		err = plan_run(&cells, pool->members, plan->count, true, &plan->members);
-	extent_free(&cells);
-	return err;
-}
-
-/* Without a previous ring, so that all nodes build the same one whatever their histories. */
-static int plan_ring(struct plan *plan)
-{
-	bool usable = false;
-	int64_t built;
-
-	for (uint32_t i = 0; i < plan->count; i++)
-		usable |= plan->shares[i].weight != 0;
-	if (!plan->ring_size || !usable)
-		return 0;
-	built = ring_build(plan->shares, plan->count, plan->ring_size, NULL, 0, plan->owners);
-	return built < 0 ? (int)built : 0;
 }
 
 uint32_t director_ring_size(const struct director_service *service)
@@ -317,16 +160,7 @@ uint32_t director_ring_size_small(uint32_t server_count)
 
 uint32_t director_cells(const struct director_service *service)
 {
-	return (units_of(service->server_count) + units_of(director_ring_size(service))) * CELL_UNIT;
-}
-
-static uint64_t digest_of(const struct plan *plan, const struct director_service *service)
-{
-	uint64_t parts[] = {ring_name(plan->id, plan->count * sizeof(*plan->id)), 0, plan->ring_size, service->balancing.scheduler};
-
-	for (uint32_t i = 0; i < plan->count; i++)
-		parts[1] = ring_name((uint64_t[]){parts[1], plan->shares[i].name, plan->shares[i].weight}, 3 * sizeof(uint64_t));
-	return ring_name(parts, sizeof(parts)) | 1;
+	return (pool_plan_units(service->server_count) + pool_plan_units(director_ring_size(service))) * POOL_PLAN_CELL_UNIT;
 }
 
 static void write_identity(struct lb_director_tables *t, uint32_t id, uint32_t pool, const struct director_server *s)
@@ -348,8 +182,8 @@ static void write_identity(struct lb_director_tables *t, uint32_t id, uint32_t p
 
 uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const struct director_server *server)
 {
-	for (uint32_t i = 1; i <= id_count(t); i++) {
-		const uint32_t id = (t->director->next_server + i) % id_count(t);
+	for (uint32_t i = 1; i <= pool_plan_id_count(t); i++) {
+		const uint32_t id = (t->director->next_server + i) % pool_plan_id_count(t);
 
 		if (id && t->servers[id].state == LB_SERVER_FREE && !lb_read_once(lb_director_load(t, id))) {
 			write_identity(t, id, pool, server);
@@ -361,7 +195,7 @@ uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const
 }
 
 /* Servers that gain flows change before the pool does, so that a new flow always finds one. */
-static void write_servers(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service,
+static void write_servers(struct lb_director_tables *t, const struct pool_plan *plan, const struct director_service *service,
 			  director_added *added, void *context)
 {
 	for (uint32_t i = plan->count; i-- > 0;) {
@@ -389,11 +223,11 @@ static void remove_server(struct lb_server *entry, const struct director_service
 	if (lb_server_is_removed(entry->state))
 		return;
 	for (uint32_t i = 0; i < service->server_count && !keeps_connections; i++)
-		keeps_connections = has_same_endpoint(entry, &service->servers[i]);
+		keeps_connections = pool_plan_has_same_endpoint(entry, &service->servers[i]);
 	STORE(entry->state, keeps_connections ? LB_SERVER_REMOVED : LB_SERVER_DISMISSED);
 }
 
-static void lower_servers(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service)
+static void lower_servers(struct lb_director_tables *t, const struct pool_plan *plan, const struct director_service *service)
 {
 	uint64_t listed[LB_SERVERS_MAX / 64] = {0};
 
@@ -414,7 +248,7 @@ static uint32_t common_divisor(uint32_t a, uint32_t b)
 }
 
 /* rr continues behind the last server that it picked, or behind that one's predecessor if it is gone. */
-static uint32_t follow_position(const struct lb_director_tables *t, const struct plan *plan, uint32_t position)
+static uint32_t follow_position(const struct lb_director_tables *t, const struct pool_plan *plan, uint32_t position)
 {
 	const uint64_t old = t->pools[plan->pool].members;
 
@@ -426,7 +260,7 @@ static uint32_t follow_position(const struct lb_director_tables *t, const struct
 }
 
 /* As in IPVS, a change sends wrr back to the list's head, in the nearest round. A new service begins in the last one. */
-static void write_cursor(struct lb_director_tables *t, const struct plan *plan, uint32_t scheduler)
+static void write_cursor(struct lb_director_tables *t, const struct pool_plan *plan, uint32_t scheduler)
 {
 	struct lb_pool *pool = &t->pools[plan->pool];
 	uint64_t *stored = &t->state->cursors[lb_cursor_place(plan->pool)];
@@ -446,7 +280,7 @@ static void write_cursor(struct lb_director_tables *t, const struct plan *plan, 
 	STORE(*stored, step ? (uint64_t)(level ? level : 1) << 32 : follow_position(t, plan, (uint32_t)cursor));
 }
 
-static void write_cells(struct lb_director_tables *t, const struct plan *plan, const struct director_service *service)
+static void write_cells(struct lb_director_tables *t, const struct pool_plan *plan, const struct director_service *service)
 {
 	struct lb_pool *pool = &t->pools[plan->pool];
 	uint16_t *members, *ring;
@@ -499,9 +333,8 @@ static void write_sources6(struct lb_pool6 *pool, const struct director_service 
 
 int director_set_service(struct lb_director_tables *t, const struct director_service *service, director_added *added, void *context)
 {
-	const uint32_t ring_size = director_ring_size(service), known = director_find(t, service->name);
-	struct plan *plan;
-	bool changes = false;
+	struct pool_plan *plan;
+	uint32_t pool;
 	int err;
 
 	if (service->server_count > LB_POOL_SERVERS_MAX || service->source_count > LB_POOL_SOURCES_MAX ||
@@ -509,37 +342,20 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 		return -E2BIG;
 	if (!t->ipv6.pools && has_ipv6_server(service))
 		return -EAFNOSUPPORT;
-	plan = calloc(1, sizeof(*plan) + ring_size * sizeof(*plan->owners));
-	if (!plan)
-		return -ENOMEM;
-	plan->pool = known ? known : director_find(t, 0);
-	plan->count = service->server_count;
-	plan->ring_size = ring_size;
-	err = plan->pool ? plan_servers(plan, service) : -EMFILE;
-	plan->keeps_members = !err && service->is_settled && plan_in_place(t, plan);
-	if (!err && !plan->keeps_members)
-		err = plan_ids(t, plan);
-	if (!err) {
-		plan->digest = digest_of(plan, service);
-		changes = plan->digest != t->pools[plan->pool].digest;
-	}
-	if (changes && !plan->keeps_members)
-		err = plan_cells(t, plan);
-	if (changes && !err && t->cells)
-		err = plan_ring(plan);
-	if (!err) {
-		t->pools[plan->pool].name = service->name;
-		write_options(&t->pools[plan->pool], service);
-		if (t->ipv6.pools)
-			write_sources6(&t->ipv6.pools[plan->pool], service);
-		write_servers(t, plan, service, added, context);
-		if (changes)
-			write_cells(t, plan, service);
-		lower_servers(t, plan, service);
-		err = (int)plan->pool;
-	}
+	err = pool_plan_make(t, service, &plan);
+	if (err)
+		return err;
+	pool = plan->pool;
+	t->pools[pool].name = service->name;
+	write_options(&t->pools[pool], service);
+	if (t->ipv6.pools)
+		write_sources6(&t->ipv6.pools[pool], service);
+	write_servers(t, plan, service, added, context);
+	if (plan->changes_cells)
+		write_cells(t, plan, service);
+	lower_servers(t, plan, service);
 	free(plan);
-	return err;
+	return (int)pool;
 }
 
 uint32_t director_shed(struct lb_director_tables *t, const struct director_service *service)
@@ -552,7 +368,7 @@ uint32_t director_shed(struct lb_director_tables *t, const struct director_servi
 		bool stays = s->pool != pool || s->state == LB_SERVER_FREE;
 
 		for (uint32_t i = 0; i < service->server_count && !stays; i++)
-			stays = is_same(s, &service->servers[i]);
+			stays = pool_plan_is_same_server(s, &service->servers[i]);
 		if (!stays)
 			remove_server(s, service);
 	}
@@ -572,7 +388,7 @@ static int compare_runs(const void *a, const void *b)
 void director_compact(struct lb_director_tables *t)
 {
 	uint64_t *runs[2 * LB_POOLS_MAX];
-	uint32_t count = 0, next = CELL_UNIT;
+	uint32_t count = 0, next = POOL_PLAN_CELL_UNIT;
 
 	for (struct lb_pool *p = t->pools; p < t->pools + LB_POOLS_MAX; p++) {
 		if (lb_run_count(p->members))
@@ -581,7 +397,7 @@ void director_compact(struct lb_director_tables *t)
 			runs[count++] = &p->ring;
 	}
 	qsort((void *)runs, count, sizeof(*runs), compare_runs);
-	for (uint64_t **run = runs; run < runs + count; next += units_of(lb_run_count(**run++)) * CELL_UNIT) {
+	for (uint64_t **run = runs; run < runs + count; next += pool_plan_units(lb_run_count(**run++)) * POOL_PLAN_CELL_UNIT) {
 		struct lb_pool *pool = &t->pools[(size_t)((char *)*run - (char *)t->pools) / sizeof(*pool)];
 		const uint64_t digest = pool->digest;
 

@@ -33,15 +33,6 @@ lb_inline bool lb_has_just_taken_over(struct lb_env *env, const struct lb_direct
 	return (uint16_t)((lb_env_now_ns(env) >> LB_TICK_SHIFT) - LB_PEEK(director->took_over)) < LB_TICKS_COPY;
 }
 
-/* The LB_POOL_* of the service with this ring. */
-lb_inline uint32_t lb_ring_options(struct lb_env *env, uint32_t ring)
-{
-	const struct lb_settings *settings = lb_env_settings(env, ring);
-	const struct lb_pool *pool = settings ? lb_env_pool(env, LB_PEEK(settings->pool)) : (const struct lb_pool *)0;
-
-	return pool ? LB_PEEK(pool->options) : 0;
-}
-
 /* For a client's packet, with d->ring. The holder's packets for a server on this node, and the node's own, stay. */
 lb_cold int lb_is_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t is_ipv6)
 {

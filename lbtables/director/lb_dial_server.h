@@ -144,11 +144,7 @@ lb_inline enum lb_dialled lb_dial_server(struct lb_env *env, const struct lb_dia
 /* The LB_POOL_* of the port's servers, or 0. */
 lb_inline uint32_t lb_port_options(struct lb_env *env, struct lb_port port)
 {
-	const struct lb_settings *settings =
-	    port.flags & LB_PORT_SERVERS ? lb_env_settings(env, port.ring) : (const struct lb_settings *)0;
-	const struct lb_pool *pool = settings ? lb_env_pool(env, settings->pool) : (const struct lb_pool *)0;
-
-	return pool ? LB_PEEK(pool->options) : 0;
+	return port.flags & LB_PORT_SERVERS ? lb_ring_options(env, port.ring) : 0;
 }
 
 /* Would the holder of the address serve this socket like any client? */

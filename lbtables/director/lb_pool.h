@@ -234,4 +234,13 @@ lb_cold uint32_t lb_pool_next(struct lb_env *env, struct lb_pick *pick)
 	pick->after = 0;
 	return lb_pool_scan(env, pick, lb_read_once(&pool->members), 0);
 }
+
+/* The LB_POOL_* of the service with this ring. */
+lb_inline uint32_t lb_ring_options(struct lb_env *env, uint32_t ring)
+{
+	const struct lb_settings *settings = lb_env_settings(env, ring);
+	const struct lb_pool *pool = settings ? lb_env_pool(env, LB_PEEK(settings->pool)) : (const struct lb_pool *)0;
+
+	return pool ? LB_PEEK(pool->options) : 0;
+}
 #endif
