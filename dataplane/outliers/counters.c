@@ -74,7 +74,6 @@ uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view)
 {
 	const struct lb_tables *t = dp_view_tables(view);
 	const bool ipv6 = ip_address_is6(w->source.announced);
-	const struct lb_port *ports = ipv6 ? t->ipv6.ports : t->ports;
 	const uint32_t first = arc4random_uniform(LB_PROBE_PORTS);
 	const struct lb_director *director = t->director.director;
 
@@ -85,7 +84,7 @@ uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view)
 	for (uint32_t i = 0; i < LB_PROBE_PORTS; i++) {
 		const uint16_t port = (uint16_t)(LB_PROBE_PORT_FIRST + (first + i) % LB_PROBE_PORTS);
 
-		if (!ports || !ports[port].ring)
+		if (!dp_view_has_tcp_port(view, port, ipv6))
 			return port;
 	}
 	return 0;

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "dataplane/clock.h"
+#include "dataplane/outliers/probes.h"
 #include "dataplane/outliers/rounds.h"
 #include "dataplane/outliers/watched.h"
 #include "lbtables/array.h"
@@ -20,15 +21,7 @@ enum {
 	SURVEY_MS = 2000,   /* at all backends, through a new view */
 	SURVEYED_MAX = 512, /* backends without the option, in one survey */
 	LOOKED_MAX = 16,    /* servers with the default policy in one look, besides those that have just failed */
-	PROBES_MAX = 32,
-	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead backends */
-	ANSWERS_MAX = 256, /* that one call reads from the taps */
 	NS_PER_MS = 1000000,
-};
-
-struct watched_list {
-	struct watched *at;
-	size_t count;
 };
 
 struct outliers {
@@ -40,9 +33,8 @@ struct outliers {
 	struct rounds rounds;
 	struct dp_view *view; /* kept between looks only while a backend has the option */
 	int64_t surveys_ms;
-	size_t surveys_from, looks_from, probe_count;
-	struct raw_taps taps;
-	bool has_probed; /* since the last survey */
+	size_t surveys_from, looks_from;
+	struct probes probes;
 	bool report_is_stale;
 	bool awaits_apply; /* the tables lag behind the rows, so the report does too */
 };
@@ -63,112 +55,6 @@ __attribute__((format(printf, 3, 4))) static void say(const struct outliers *o, 
 				   : "backend",
 		 *w->row.task_id ? w->row.task_id : ip_endpoint_text(w->row.address, w->row.port).text, what);
 	o->options.log(o->options.context, line);
-}
-
-/* -- probes ----------------------------------------------------------------------------------- */
-
-static void end_probe(struct outliers *o, struct watched *w)
-{
-	if (!w->probe)
-		return;
-	outlier_probe_cancel(w->probe, o->events);
-	free(w->probe);
-	w->probe = NULL;
-	o->probe_count--;
-}
-
-static int probe_inside(const struct outliers *o, const struct watched *w)
-{
-	return w->inside ? o->options.inside->probe(w->inside, w->ports, w->port_count) : -ENOENT;
-}
-
-/* Only a socket can reach the program. */
-static void begin_probe(struct outliers *o, struct watched *w)
-{
-	const size_t most = w->rule.state == OUTLIER_RETRIAL ? RETRIALS_MAX : PROBES_MAX;
-
-	if (o->probe_count >= most || !ip_address_is_set(w->dialled))
-		return;
-	w->probe = malloc(sizeof(*w->probe));
-	if (!w->probe)
-		return;
-	*w->probe = (struct outlier_probe){.address = w->dialled,
-					   .source = w->source,
-					   .needs_program = w->rule.may_hang,
-					   .timeout_ms = outlier_probe_ms(&w->rule, w->policy),
-					   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = arc4random()},
-					   .taps = &o->taps};
-	if (o->view && !w->rule.may_hang)
-		w->probe->raw.source_port = watched_raw_port(w, o->view);
-	o->probe_count++;
-	o->has_probed = true;
-}
-
-/* Returns whether there were any. */
-static bool take_answers(struct outliers *o)
-{
-	struct raw_answer answer;
-	int count = 0;
-
-	for (; count < ANSWERS_MAX && raw_taps_read(&o->taps, &answer); count++)
-		for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++)
-			if (w->probe && w->probe->raw.source_port)
-				raw_probe_take(&w->probe->raw, &answer);
-	return count;
-}
-
-static int probe_ports(struct outliers *o, struct watched *w, int64_t now_ms)
-{
-	int result;
-
-	if (w->probe && w->probe->needs_program != w->rule.may_hang)
-		end_probe(o, w);
-	if (!w->probe)
-		begin_probe(o, w);
-	if (!w->probe)
-		return -EAGAIN;
-	result = outlier_probe_work(w->probe, w->ports, w->port_count, o->events, now_ms);
-	if (result != -EINPROGRESS)
-		end_probe(o, w);
-	return result == OUTLIER_REFUSES && w->has_ipv6 ? probe_inside(o, w) : result;
-}
-
-/* A probe without a result is repeated at the next look. */
-static void probe(struct outliers *o, struct watched *w, int64_t now_ms)
-{
-	int result;
-
-	if (!outlier_probe_ms(&w->rule, w->policy)) {
-		end_probe(o, w);
-		return;
-	}
-	result = w->port_count ? probe_ports(o, w, now_ms) : probe_inside(o, w);
-	if (result >= 0)
-		outlier_probed(&w->rule, w->policy, (enum outlier_result)result, now_ms);
-}
-
-/* In a rolling restart, the server before this one is probably back, and takes up the room for an ejection. */
-static void retry_others(struct outliers *o, const struct watched *failed, int64_t now_ms)
-{
-	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
-		if (!w->row.ejected || !outlier_fails(&w->rule) || strcmp(w->row.service, failed->row.service) != 0)
-			continue;
-		end_probe(o, w);
-		w->rule.state = OUTLIER_RETRIAL;
-		probe(o, w, now_ms);
-	}
-}
-
-static void work_on_probes(struct outliers *o, bool begins, int64_t now_ms)
-{
-	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
-		const bool has_failed = outlier_fails(&w->rule);
-
-		if (begins || w->probe)
-			probe(o, w, now_ms);
-		if (!has_failed && outlier_fails(&w->rule) && w->policy.is_default)
-			retry_others(o, w, now_ms);
-	}
 }
 
 /* -- counters --------------------------------------------------------------------------------- */
@@ -201,15 +87,6 @@ static bool is_due(const struct outliers *o, const struct watched *w, bool is_su
 	return w->rule.attempts >= w->policy.after || (o->view && watched_has_just_failed(w, o->view));
 }
 
-/* Only a probe from an announced source looks at the published ports. */
-static bool needs_ports(const struct outliers *o)
-{
-	for (size_t i = 0; i < o->now.count; i++)
-		if (ip_address_is_set(o->now.at[i].source.announced))
-			return true;
-	return false;
-}
-
 static void look(struct outliers *o, int64_t now_ms)
 {
 	const bool surveys = now_ms >= o->surveys_ms;
@@ -218,13 +95,9 @@ static void look(struct outliers *o, int64_t now_ms)
 	if (surveys) {
 		o->surveys_ms = now_ms + SURVEY_MS - LOOK_MS;
 		close_view(o);
-		if (dp_view_glance(o->options.pin_dir, o->options.run_dir, &o->view, NULL))
+		if (dp_view_open_backends(o->options.pin_dir, o->options.run_dir, &o->view, NULL))
 			o->view = NULL;
-		else if (!needs_ports(o))
-			dp_view_release_ports(o->view);
-		if (!o->has_probed && !o->probe_count)
-			raw_taps_close(&o->taps, o->events);
-		o->has_probed = false;
+		probes_close_idle_taps(&o->probes);
 	}
 	if (o->view)
 		watched_locate(o->now.at, total, o->view, surveys);
@@ -392,11 +265,11 @@ bool outliers_work(struct outliers *o)
 	uint64_t ticks;
 	const bool looks = read(o->timer, &ticks, sizeof(ticks)) > 0;
 
-	if (!take_answers(o) && !looks && !o->probe_count)
+	if (!probes_take_answers(&o->probes) && !looks && !o->probes.count)
 		return false;
 	if (looks)
 		look(o, now_ms);
-	work_on_probes(o, looks, now_ms);
+	probes_work(&o->probes, o->view, looks, now_ms);
 	return conclude(o);
 }
 
@@ -446,7 +319,7 @@ bool outliers_remote_is_out(const struct outliers *o, const char *service, struc
 static void clear_list(struct outliers *o, struct watched_list *list)
 {
 	for (size_t i = 0; i < list->count; i++) {
-		end_probe(o, &list->at[i]);
+		probes_end(&o->probes, &list->at[i]);
 		if (list->at[i].inside)
 			o->options.inside->close(list->at[i].inside);
 		free(list->at[i].ports);
@@ -534,7 +407,7 @@ static void set_period(struct outliers *o, int64_t period_ms)
 	if (period_ms != LOOK_MS)
 		close_view(o);
 	if (!period_ms)
-		raw_taps_close(&o->taps, o->events);
+		raw_taps_close(&o->probes.taps, o->events);
 }
 
 int outliers_commit(struct outliers *o)
@@ -575,7 +448,7 @@ int outliers_open(const struct outliers_options *options, struct outliers **out)
 	if (!o)
 		return -ENOMEM;
 	*o = (struct outliers){.options = *options, .report_is_stale = true, .events = epoll_create1(EPOLL_CLOEXEC), .timer = -1};
-	o->taps = (struct raw_taps){{-1, -1}};
+	o->probes = (struct probes){.watched = &o->now, .inside = options->inside, .events = o->events, .taps = {{-1, -1}}};
 	o->rounds = (struct rounds){.ops = options->ops, .dp = options->dp};
 	if (o->events >= 0)
 		o->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
@@ -600,7 +473,7 @@ void outliers_close(struct outliers *o)
 	clear_list(o, &o->now);
 	clear_list(o, &o->next);
 	rounds_free(&o->rounds);
-	raw_taps_close(&o->taps, o->events);
+	raw_taps_close(&o->probes.taps, o->events);
 	close_view(o);
 	if (o->timer >= 0)
 		close(o->timer);

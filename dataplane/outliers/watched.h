@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_OUTLIERS_WATCHED_H
 #define FL_DATAPLANE_OUTLIERS_WATCHED_H
-/* One watched backend, shared by outliers.c and counters.c. */
+/* One watched backend, shared by outliers.c, probes.c and counters.c. */
 #include "dataplane/outliers/outliers.h"
 #include "dataplane/outliers/probe.h"
 #include "lbtables/rules/outlier_quota.h"
@@ -26,6 +26,11 @@ struct watched {
 	struct outlier_counts totals;
 	struct lb_task_counters traffic;
 	struct outlier_source source;
+};
+
+struct watched_list {
+	struct watched *at;
+	size_t count;
 };
 
 /* Finds the backends in the tables, unless all are still where they were. Between searches, pass search = false to

@@ -14,7 +14,7 @@
 
 enum {
 	REACH_STEP = 256 << 10,      /* mappings side by side are not joined, so not too small; a small cluster needs one of each */
-	RESTING_BYTES_MAX = 1 << 20, /* of MAPPING_LARGE_AWAKE: more would take too long to map again each second */
+	RESTING_BYTES_MAX = 2 << 20, /* the first fl_conns; a larger table would take too long to map again each second */
 	SLOTS_PER_ENTRY = sizeof(struct fl_slots) / sizeof(uint16_t),
 };
 
@@ -29,6 +29,19 @@ static bool may_rest(const struct xdp_maps *m, enum xdp_map map)
 
 	return mapping == MAPPING_AWAKE || mapping == MAPPING_FRONT_AWAKE || mapping == MAPPING_RARELY ||
 	       (mapping == MAPPING_LARGE_AWAKE && m->is_small && m->bytes[map] <= RESTING_BYTES_MAX);
+}
+
+static bool describes_backends(enum xdp_map map)
+{
+	return map == XDP_MAP_CONFIG || map == XDP_MAP_TASKS || map == XDP_MAP_POOLS || map == XDP_MAP_SERVERS ||
+	       map == XDP_MAP_DIRECTOR || map == XDP_MAP_DIRECTOR_STATE;
+}
+
+static bool is_left_out(const struct xdp_maps *m, enum xdp_map map)
+{
+	if (m->mode == XDP_MAPS_BACKENDS)
+		return !describes_backends(map);
+	return m->mode == XDP_MAPS_GLANCE && map_rows[map].mapping >= MAPPING_LARGE && !m->has_server_flows;
 }
 
 /* Addresses that lead nowhere yet. */
@@ -74,7 +87,7 @@ static int map_table(struct xdp_maps *m, enum xdp_map map)
 	m->entries[map] = info.max_entries;
 	m->bytes[map] = (entry_size * info.max_entries + page - 1) / page * page;
 	m->span[map] = m->bytes[map] > full ? m->bytes[map] : full;
-	if (m->mode == XDP_MAPS_GLANCE && map_rows[map].mapping >= MAPPING_LARGE && !m->has_server_flows)
+	if (is_left_out(m, map))
 		return 0;
 	at = reserve(NULL, m->span[map], PROT_READ);
 	if (at == MAP_FAILED)
@@ -249,12 +262,6 @@ static void fill_tables(struct xdp_maps *m)
 	    .director.groups = entries[XDP_MAP_TAGS],
 	    .director.ipv6 = {at[XDP_MAP_POOLS6], at[XDP_MAP_SERVERS6], at[XDP_MAP_CONNS6]},
 	};
-}
-
-void xdp_maps_release_ports(struct xdp_maps *m)
-{
-	unmap(m, XDP_MAP_PORTS);
-	m->tables.ports = NULL;
 }
 
 void xdp_maps_reach_server_flows(struct xdp_maps *m)

@@ -23,8 +23,9 @@ struct bpf_object;
 
 enum xdp_maps_mode {
 	XDP_MAPS_READ,
-	XDP_MAPS_WRITE,  /* of the big ones what lb_tables.reach asks for */
-	XDP_MAPS_GLANCE, /* for reading, but as little of them as a writer */
+	XDP_MAPS_WRITE,    /* of the big ones what lb_tables.reach asks for */
+	XDP_MAPS_GLANCE,   /* for reading, but as little of them as a writer */
+	XDP_MAPS_BACKENDS, /* for reading the tasks, the servers and their states; the other tables are NULL */
 };
 
 /* Zeros are a closed one. */
@@ -64,7 +65,6 @@ int xdp_maps_wake_servers(struct xdp_maps *maps);
 
 /* For a glance. After a failure, tables.director.conns stays NULL. */
 void xdp_maps_reach_server_flows(struct xdp_maps *m);
-void xdp_maps_release_ports(struct xdp_maps *m);
 /* Maps fl_floods until xdp_maps_close, in any mode also for writing. NULL: errno says why not. */
 struct lb_floods *xdp_maps_floods(struct xdp_maps *maps);
 /* Maps the flows, loads and bindings until the next xdp_maps_rest. */

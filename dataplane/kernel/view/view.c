@@ -22,6 +22,7 @@
 #include "dataplane/machine/probe.h"
 #include "dataplane/status.h"
 #include "dataplane/view_ipv6.h"
+#include "lbtables/mesh/lb_backend.h"
 
 struct dp_view {
 	struct xdp_maps maps;
@@ -65,6 +66,21 @@ int dp_view_glance(const char *pin_dir, const char *run_dir, struct dp_view **vi
 	return open_view(pin_dir, run_dir, XDP_MAPS_GLANCE, view, error);
 }
 
+int dp_view_open_backends(const char *pin_dir, const char *run_dir, struct dp_view **view, struct error *error)
+{
+	return open_view(pin_dir, run_dir, XDP_MAPS_BACKENDS, view, error);
+}
+
+bool dp_view_has_tcp_port(const struct dp_view *view, uint16_t port, bool ipv6)
+{
+	const uint32_t index = lb_port_index(htons(port), false);
+	uint64_t entry;
+
+	if (bpf_map_lookup_elem(view->maps.fd[ipv6 ? XDP_MAP_PORTS6 : XDP_MAP_PORTS], &index, &entry))
+		return false;
+	return entry != 0;
+}
+
 int dp_view_reach(struct dp_view *view, enum lb_part part, uint32_t count)
 {
 	return view->maps.tables.reach ? view->maps.tables.reach(&view->maps.tables, part, count)
@@ -74,11 +90,6 @@ int dp_view_reach(struct dp_view *view, enum lb_part part, uint32_t count)
 void dp_view_reach_server_flows(struct dp_view *view)
 {
 	xdp_maps_reach_server_flows(&view->maps);
-}
-
-void dp_view_release_ports(struct dp_view *view)
-{
-	xdp_maps_release_ports(&view->maps);
 }
 
 void dp_view_close(struct dp_view *view)

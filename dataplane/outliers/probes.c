@@ -1,0 +1,122 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/outliers/probes.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+	PROBES_MAX = 32,
+	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead backends */
+	ANSWERS_MAX = 256, /* that one call reads from the taps */
+};
+
+void probes_end(struct probes *p, struct watched *w)
+{
+	if (!w->probe)
+		return;
+	outlier_probe_cancel(w->probe, p->events);
+	free(w->probe);
+	w->probe = NULL;
+	p->count--;
+}
+
+static int probe_inside(const struct probes *p, const struct watched *w)
+{
+	return w->inside ? p->inside->probe(w->inside, w->ports, w->port_count) : -ENOENT;
+}
+
+/* Only a socket can reach the program. */
+static void begin_probe(struct probes *p, const struct dp_view *view, struct watched *w)
+{
+	const size_t most = w->rule.state == OUTLIER_RETRIAL ? RETRIALS_MAX : PROBES_MAX;
+
+	if (p->count >= most || !ip_address_is_set(w->dialled))
+		return;
+	w->probe = malloc(sizeof(*w->probe));
+	if (!w->probe)
+		return;
+	*w->probe = (struct outlier_probe){.address = w->dialled,
+					   .source = w->source,
+					   .needs_program = w->rule.may_hang,
+					   .timeout_ms = outlier_probe_ms(&w->rule, w->policy),
+					   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = arc4random()},
+					   .taps = &p->taps};
+	if (view && !w->rule.may_hang)
+		w->probe->raw.source_port = watched_raw_port(w, view);
+	p->count++;
+	p->has_probed = true;
+}
+
+bool probes_take_answers(struct probes *p)
+{
+	struct raw_answer answer;
+	int count = 0;
+
+	for (; count < ANSWERS_MAX && raw_taps_read(&p->taps, &answer); count++)
+		for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++)
+			if (w->probe && w->probe->raw.source_port)
+				raw_probe_take(&w->probe->raw, &answer);
+	return count;
+}
+
+static int probe_ports(struct probes *p, const struct dp_view *view, struct watched *w, int64_t now_ms)
+{
+	int result;
+
+	if (w->probe && w->probe->needs_program != w->rule.may_hang)
+		probes_end(p, w);
+	if (!w->probe)
+		begin_probe(p, view, w);
+	if (!w->probe)
+		return -EAGAIN;
+	result = outlier_probe_work(w->probe, w->ports, w->port_count, p->events, now_ms);
+	if (result != -EINPROGRESS)
+		probes_end(p, w);
+	return result == OUTLIER_REFUSES && w->has_ipv6 ? probe_inside(p, w) : result;
+}
+
+/* A probe without a result is repeated at the next look. */
+static void probe(struct probes *p, const struct dp_view *view, struct watched *w, int64_t now_ms)
+{
+	int result;
+
+	if (!outlier_probe_ms(&w->rule, w->policy)) {
+		probes_end(p, w);
+		return;
+	}
+	result = w->port_count ? probe_ports(p, view, w, now_ms) : probe_inside(p, w);
+	if (result >= 0)
+		outlier_probed(&w->rule, w->policy, (enum outlier_result)result, now_ms);
+}
+
+/* In a rolling restart, the server before this one is probably back, and takes up the room for an ejection. */
+static void retry_others(struct probes *p, const struct dp_view *view, const struct watched *failed, int64_t now_ms)
+{
+	for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++) {
+		if (!w->row.ejected || !outlier_fails(&w->rule) || strcmp(w->row.service, failed->row.service) != 0)
+			continue;
+		probes_end(p, w);
+		w->rule.state = OUTLIER_RETRIAL;
+		probe(p, view, w, now_ms);
+	}
+}
+
+void probes_work(struct probes *p, const struct dp_view *view, bool begins, int64_t now_ms)
+{
+	for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++) {
+		const bool has_failed = outlier_fails(&w->rule);
+
+		if (begins || w->probe)
+			probe(p, view, w, now_ms);
+		if (!has_failed && outlier_fails(&w->rule) && w->policy.is_default)
+			retry_others(p, view, w, now_ms);
+	}
+}
+
+void probes_close_idle_taps(struct probes *p)
+{
+	if (!p->has_probed && !p->count)
+		raw_taps_close(&p->taps, p->events);
+	p->has_probed = false;
+}
