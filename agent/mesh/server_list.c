@@ -246,13 +246,18 @@ static void share_out(struct server_pool *pool, struct server_row *rows, const s
 		row->share = entry->scheduler == LB_POOL_FO ? row == heaviest : row->share / total;
 }
 
+/* By a server's id. On a thread's stack they would stay resident. */
+struct flow_counts {
+	struct sampled sampled[LB_SERVERS_MAX];
+	int32_t corrections[LB_SERVERS_MAX];
+};
+
 int server_list_read(struct server_list *list, const struct dp_view *view, const struct names *names, const char *run_dir)
 {
 	const struct lb_tables *tables = dp_view_tables(view);
 	const struct lb_director_tables *t = &tables->director;
-	struct sampled sampled[LB_SERVERS_MAX] = {0};
+	struct flow_counts *counts;
 	uint32_t room = 0;
-	int32_t corrections[LB_SERVERS_MAX] = {0};
 	bool has_removed = false;
 
 	*list = (struct server_list){.outliers = outlier_report_read(run_dir)};
@@ -268,9 +273,12 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		return -ENOMEM;
 	name_pools(list, tables, names, has_removed);
 	name_reply_only_pools(list, t, names);
-	sample_flows(t, sampled);
+	counts = calloc(1, sizeof(*counts));
+	if (!counts)
+		return -ENOMEM;
+	sample_flows(t, counts->sampled);
 	if (t->conns)
-		director_correct_active(t, dp_clock_ns(CLOCK_MONOTONIC_COARSE), corrections);
+		director_correct_active(t, dp_clock_ns(CLOCK_MONOTONIC_COARSE), counts->corrections);
 	for (uint32_t id = 1; id < LB_SERVERS_MAX && list->count < room; id++) {
 		const struct lb_server entry = t->servers[id];
 		struct server_row *row = &list->rows[list->count];
@@ -280,12 +288,13 @@ int server_list_read(struct server_list *list, const struct dp_view *view, const
 		*row = (struct server_row){.id = id, .entry = entry, .real = ip_address_of6(director_server_address(&entry))};
 		read_route(row, t);
 		describe(list, row, t, names);
-		row->ports_used = ports_used(t, row, &list->pools[entry.pool], sampled[id]);
-		row->active = (uint32_t)MAX((int64_t)row->active + corrections[id], 0);
-		row->inactive = (uint32_t)MAX((int64_t)row->inactive - corrections[id], 0);
+		row->ports_used = ports_used(t, row, &list->pools[entry.pool], counts->sampled[id]);
+		row->active = (uint32_t)MAX((int64_t)row->active + counts->corrections[id], 0);
+		row->inactive = (uint32_t)MAX((int64_t)row->inactive - counts->corrections[id], 0);
 		dp_view_server(view, id, &row->traffic);
 		list->count++;
 	}
+	free(counts);
 	qsort(list->rows, list->count, sizeof(*list->rows), compare_rows);
 	for (uint32_t i = list->count; i-- > 0;) {
 		list->pools[list->rows[i].entry.pool].first = i;

@@ -3,6 +3,7 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <malloc.h>
 #include <netdb.h>
 #include <poll.h>
 #include <pthread.h>
@@ -159,6 +160,7 @@ static struct page *make_page(const struct metrics_server *server, bool is_brief
 	page->made_ms = clock_steady_ms();
 	if (fclose(file))
 		release_page(&page);
+	malloc_trim(0); /* glibc would keep what the sources have freed */
 	return page;
 }
 

@@ -70,6 +70,7 @@ static int override(struct daemon *d, const char *const *words, size_t count, st
 		return err;
 	saving_save(&d->saving, d->running.options);
 	control_warn(reply, &d->saving.error);
+	malloc_trim(0);
 	return 0;
 }
 

@@ -187,7 +187,6 @@ int xdp_attach_sockets(struct dataplane *dp, struct error *error)
 
 static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_hooks hooks)
 {
-	memset(dp, 0, offsetof(struct dataplane, events));
 	dp->uplink_mode = o->uplink_mode;
 	dp->hooks = hooks;
 	snprintf(dp->pin_dir, sizeof(dp->pin_dir), "%s", o->pin_dir ? o->pin_dir : DP_PIN_DIR);
@@ -201,6 +200,15 @@ static void init(struct dataplane *dp, const struct dp_options *o, struct xdp_ho
 		dp->growth.options.grows_by_mesh |= o->grows;
 		dp->growth.options.keeps_tables = true;
 	}
+}
+
+/* A new driver needs no clearing, so the pages that it never uses take no memory. */
+static void init_again(struct dataplane *dp, const struct dp_options *o)
+{
+	const struct xdp_hooks hooks = dp->hooks;
+
+	memset(dp, 0, offsetof(struct dataplane, events));
+	init(dp, o, hooks);
 }
 
 static int start(struct dataplane *dp, const struct dp_options *o, struct error *error)
@@ -260,13 +268,13 @@ int xdp_reopen(struct dataplane *dp, struct error *error)
 	o.cgroup = dp->has_cgroup ? strcpy(cgroup, dp->cgroup) : NULL;
 	release(dp);
 	old_maps = dp->maps;
-	init(dp, &o, dp->hooks);
+	init_again(dp, &o);
 	err = start(dp, &o, error);
 	if (err) {
 		close_announcer(dp);
 		release(dp);
 		xdp_maps_close(&dp->maps);
-		init(dp, &o, dp->hooks);
+		init_again(dp, &o);
 	}
 	xdp_maps_close(&old_maps);
 	return err;

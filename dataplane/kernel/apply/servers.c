@@ -135,6 +135,7 @@ bool servers_set_alone(struct dataplane *dp, const struct dp_service *services, 
 	}
 	sync_hold_imports(dp->sync, false);
 	announcer_work(dp->announcer, false, xdp_announcing_node(dp));
+	xdp_maps_rest(&dp->maps);
 	return is_set;
 }
 
