@@ -7,7 +7,7 @@ tries the same feature for longer. build/timings.txt shows which ones are worth 
 """
 from .choice import is_listed
 
-OTHER_BUILDS = ("tsan", "clang", "fuzz")
+OTHER_BUILDS = ("tsan", "clang", "fuzz", "fresh/compilers")
 
 # CI runs the unit tests of these folders in the release build, which saves a second compilation of their code.
 RELEASE_FOLDERS = ("tests/unit/agent", "tests/unit/control", "tests/unit/perf", "tests/conformance")
@@ -16,10 +16,11 @@ PARSERS = ("tests/unit/agent/dns", "tests/unit/agent/image", "tests/unit/control
 # CI also runs these in the release build. The sanitized one has fewer cases, or is four times as slow.
 SANITIZED_AGAIN = tuple(f"asan/{name}" for name in (
     "api", "director_site", "raft_disk", "raft_disk_crash", "raft_disk_recover", "raft_linear", "tables", "tables_given", "tables_kill",
-    "tables_regions"))
+    "tables_regions", "director_abandoned", "director_failover", "director_handover", "director_leases", "director_loans_history",
+    "director_stale_copies", "election", "election_histories", "mesh_cluster", "schedulers", "user_history"))
 
-# Tests of the tests, and of a benchmark.
-UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet")
+# Tests of the tests, and of benchmarks.
+UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet", "unit/bench_connections")
 
 # CI loads all programs on the oldest kernel, and on the machine's own.
 KERNELS = ("kernels/6.12", *(f"kernels/*.{test}" for test in (
@@ -32,6 +33,7 @@ OTHER_UPLINKS = (
     *(f"e2e/{name}_test.*TcTest" for name in NETWORKS_AS_THEY_ARE),
     "e2e/failing_servers_test.*Tc*",
     "e2e/failover_local_test.ServersOnNodesXdpTest",
+    "e2e/forged_handshakes_test.*TcTest",
     "e2e/overlay_test.OverlayByTc",
     "e2e/own_clients_test.StaticTcTest",
     "e2e/proxy_bursts_test.TcTest",
@@ -52,7 +54,7 @@ OTHER_RETURN_PATHS = (
 
 # CI has DpdkSymmetricTest, DpdkLifeTest, OwnDeviceSpreadTest and dpdk_servers_test, and compares DPDK's packets with BPF's.
 DPDK_AGAIN = (
-    *(f"e2e/{name}_test.*DpdkTest" for name in (*NETWORKS_AS_THEY_ARE, "capacity", "failing_servers", "own_clients")),
+    *(f"e2e/{name}_test.*DpdkTest" for name in (*NETWORKS_AS_THEY_ARE, "capacity", "failing_servers", "forged_handshakes", "own_clients")),
     "e2e/access_test.AccessDpdkTest",
     "e2e/dpdk_servers_test.OwnDeviceServersTest",
     "e2e/dpdk_test.DpdkDsrTest",
@@ -60,6 +62,7 @@ DPDK_AGAIN = (
     "e2e/dpdk_test.DpdkVethQueuesTest",
     "e2e/dpdk_test.DpdkLifeTest.test_a_task_of_its_own",
     "e2e/dpdk_test.DpdkLifeTest.test_backends_change",
+    "e2e/dpdk_test.DpdkLifeTest.test_change_of_driver",
     "e2e/dpdk_test.DpdkLifeTest.test_forwarder_stands_still",
     "e2e/dpdk_test.DpdkLifeTest.test_other_arguments",
     "e2e/dpdk_test.OwnDeviceTest",
@@ -88,31 +91,37 @@ TOOLS = (
 
 # The comment names the test in CI that has the same feature.
 LONGER = (
-    "e2e/access_swarm_test.AccessSwarmTest.test_rules_of_a_node",  # access_test.AccessTest.test_rules
+    "e2e/access_swarm_test",  # access_test, unit test worker_allow
     "e2e/access_test.AccessTest.test_a_thousand_prefixes",  # test_service, unit test tables_access
     "e2e/access_test.AccessTest.test_no_moment_of_openness",  # test_open_connections
     "e2e/addresses_test.ApartTest",  # TranslatedTest
     "e2e/addresses_test.HalfTranslatedTest",
     "e2e/addresses_test.OwnAddressesTest.test_many_addresses",  # test_another_address_of_the_uplink
+    "e2e/announce6_test",  # announce_test, unit test election
     "e2e/apply_history_test",  # site_faults_test, apply_test
+    "e2e/artifacts_test.BundlesTest",  # small_node_test, fresh/minimal-root
     "e2e/attached_test",  # run_test.Networks
-    "e2e/autoscale_test.CpuTest",  # ConnectionsTest
+    "e2e/autoscale_test.C*",  # LabelsTest
     "e2e/boot_test.DiskTest",  # unit tests mesh_journal and mesh_saving
     "e2e/boot_test.*.test_first_answer*",  # the other tests of their classes
     "e2e/boot_test.StaticTest.test_damaged_file*",
     *(f"e2e/boot_test.ManagerTest.test_{name}" for name in (
         "clock_behind", "expired_certificate", "damaged_certificate", "damaged_record", "log_fails_under_way",
-        "lost_certificates", "late_address_of_a_named_uplink")),
+        "lost_certificates", "late_address_of_a_named_uplink", "api_over_tcp_*")),
     "e2e/boot_test.LateAddressTest",  # ManagerTest.test_late_address
-    "e2e/capacity_test.LimitsTest",  # AgreementTest, RangesTest
-    "e2e/change_test.BackendsTest.test_from_task_to_task",  # test_all_orders
+    "e2e/capacity_test.AgreementTest",  # modes_test.SameFilesTest
+    "e2e/capacity_test.LimitsTest",  # RangesTest
+    "e2e/change_test.BackendsTest.test_all_orders",  # unit test mesh_cluster
+    "e2e/change_test.BackendsTest.test_from_task_to_task",  # its other cases
+    "e2e/check_groups_test.GroupsTest.test_seeded_history_*",  # its other cases
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
         "BothRoles", "CheckWays", "Ecmp", "FlowEnds", "ForwardDr", "ForwardLocal", "ForwardNat", "Offers", "Pair")),
-    "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # restart_rings_test
+    "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # swarm_test.LoadTest
     "e2e/connections_test.StaticTest.test_adding_backends_*",  # change_test
     "e2e/connections_test.StaticTest.test_connections_from_one_client_port_*",  # test_one_client_port_reaches_a_task_*
     "e2e/connections_test.StaticTest.test_dead_node_*",  # ClusterTest.test_node_that_is_declared_down_keeps_its_connections
     "e2e/connections_test.StaticTest.test_flood_*",  # unit test budget
+    "e2e/connections_test.StaticTest.test_moved_idle_*",  # change_test.EntryTest
     "e2e/connections_test.StaticTest.test_streams_*",  # FloatingAddressTest
     "e2e/daemon_test.AdoptionTest",  # DeathTest, upgrade_test
     "e2e/daemon_test.BadFileTest.test_reload_of_a_mesh_that_*",  # test_reload_of_a_bad_file_changes_nothing
@@ -120,9 +129,10 @@ LONGER = (
     "e2e/daemon_test.DeathTest.test_sigterm_*",
     "e2e/edge_test.NodeTest.test_neighbours_*",  # unit test neighbours
     "e2e/ejection_test",  # balancing_test
+    "e2e/empty_slots_test.EmptySlots.test_arrays_*",  # test_each_slot
     "e2e/failing_servers_test.*Ipv6*",  # ClusterTest
     "e2e/failing_servers_test.StaticTest",  # ClusterTest, unit test director_retry
-    "e2e/growth_peers_test.PairTest.test_holder_*",  # test_small_tables_grow_and_lose_no_copy
+    "e2e/growth_peers_test.PairTest",  # ClusterTest, unit test growth
     "e2e/growth_peers_test.ReturnTest",  # upgrade_test
     "e2e/growth_peers_test.UpgradedClusterTest",  # ClusterTest, upgrade_test
     "e2e/in_force_test",  # site_faults_test
@@ -132,25 +142,36 @@ LONGER = (
     "e2e/load_test",  # unit tests daemon_sizes and daemon_clients
     "e2e/localhost_swarm_test",  # localhost_test, own_udp_test
     "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
-    "e2e/failover_test.BadPeersTest.test_s[elp]*",  # unit tests director_copies and sync_channel
-    "e2e/failover_test.BadPeersTest.test_full_peer_*",  # unit test director_copies
-    "e2e/failover_local_test.RoutedContainersTest",  # ContainersTest
+    "e2e/failover_test.BadPeersTest",  # unit tests director_copies and sync_channel
+    "e2e/failover_local_test.*ContainersTest",  # ServersOnNodesTest
+    "e2e/failover_local_test.ServersOnNodesTest.test_connections_survive_each_*",  # test_successors_own_server_*
     "e2e/failover_local_test.VpnClientsTest",
+    "e2e/failover_test.EcmpTest",  # PairTest, unit test director_failover
     "e2e/failover_test.OldPeerTest",  # upgrade_test
+    "e2e/failover_test.PairTest.test_nodes_reboot_*",  # test_holder_loses_power
+    "e2e/failover_test.PairTest.test_server_stays_*",  # unit test director_stale_copies
+    "e2e/ipv6_test.Ipv6Test.test_connections_outlive_*",  # real_servers6_test.RestartTest, ipv6_nodes_test
+    "e2e/ipv6_views_test",  # unit test show_ipv6
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest
+    "e2e/mtu_test.NetworkOptionTest",  # MixedTest
     "e2e/offers_test.OffersTest.test_address_leaves_*",  # test_addresses_of_nat_move_with_the_servers_gateway
     "e2e/no_reply_test.OlderNodeTest",  # unit test mesh_balancing
+    "e2e/node_sockets_test.SocketsTest.test_widened_*",  # host_changes_test.FormsTest
     "e2e/offers_test.OffersTest.test_broadcasts_*",  # unit test election
     "e2e/one_writer_test.ClusterDrainTest",  # StaticDrainTest
+    "e2e/outcomes_test",  # unit tests outcome and director_outcome
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
+    "e2e/overlay_swarm_test.IsolationTest",  # ReachTest, overlay_test
     "e2e/own_clients_test.ClusterTest",  # StaticTest
     "e2e/own_ports_test",  # apply_test
     *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest
     "e2e/proxy_bursts_test.XdpTest.test_nginx_stalls_before_*",  # test_nginx_stalls
-    "e2e/restart_rings_test.RestartRingsTest.test_[13]_*",  # test_2_sigkill
+    "e2e/remote_api_test.RemoteApi.test_a_reader_that_stops_*",  # unit test daemon_clients
+    "e2e/removal_test.Removal.test_a_node_of_a_cluster",  # maintenance_test.RemovalTest
+    "e2e/restart_rings_test",  # swarm_test.LoadTest, boot_test.ManagerTest
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
     "e2e/scale_test",  # connections_test.ClusterTest
     "e2e/server_names_test.StaticNamesTest.test_answer_*",  # ClusterNamesTest
@@ -163,18 +184,22 @@ LONGER = (
     "e2e/survival_test.ClusterSurvivalTest",  # SurvivalTest
     "e2e/server_names_test.ClusterNamesTest.test_faults_*",  # the same in the other mode
     "e2e/server_names_test.StaticNamesTest.test_hundred_*",
+    "e2e/shared_sources_test.SharedSourcesTest.test_loss_of_*",  # offers_test
+    "e2e/slow_start_test.TasksTest",  # ServersTest
+    "e2e/survival_test.SurvivalTest.test_flows_from_*",  # test_each_obstacle_is_named
     "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
     "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request
+    "e2e/swarm_test.LoadTest.test_a_worker_that_has_another_*",  # test_killed_daemons_fail_no_request
     "e2e/swarm_test.LoadTest.test_update_and_rollback_*",  # replace_test, proxies_test, conformance_test
     "e2e/swarm_test.NewClusterTest",  # swarm_secure_test
     "e2e/sync_key_test",  # site_faults_test, manual_test
     "e2e/systemd_test.Hanging",  # Notify, Failing
     "e2e/udp_sender_test",  # localhost_test.LifeTest
     "e2e/upgrade_test.ServersInClusterTest",  # unit test mesh_balancing
-    "e2e/upgrade_test.UpgradeTest.test_servers",  # test_servers_beside_tasks
+    "e2e/upgrade_test.UpgradeTest.test_servers_beside_tasks",  # test_servers, test_cluster
     "e2e/walkthrough_test",  # manual_test, conformance_test
     "e2e/weights_test",  # balancing_test, schedulers_test
-    "fault/cluster_test",  # swarm_test.LoadTest, restart_rings_test
+    "fault/cluster_test",  # swarm_test.LoadTest
     "fault/node_test.CertificateTest",  # swarm_secure_test
     "fault/node_test.ClockTest",  # unit test daemon_clock
     "fault/node_test.CutOffTest",  # LeaderTest
