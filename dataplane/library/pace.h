@@ -2,18 +2,20 @@
 #ifndef FL_DATAPLANE_LIBRARY_PACE_H
 #define FL_DATAPLANE_LIBRARY_PACE_H
 /*
- * Paces writes that events cause. The first runs at once. The next one waits PACE_FACTOR times its CPU time, so a flapping
- * server or address costs a twentieth of a core.
+ * Paces writes that events cause. Each one owes a pause of PACE_FACTOR times its CPU time, so a flapping server or address costs
+ * a twentieth of a core. Pauses of up to PACE_BURST_MS may be put off: a rolling restart needs a few writes in a row.
  */
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/param.h>
 
 #include "dataplane/clock.h"
 
-enum { PACE_FACTOR = 19, PACE_MIN_MS = 20, PACE_MAX_MS = 1000 };
+enum { PACE_FACTOR = 19, PACE_MIN_MS = 20, PACE_MAX_MS = 1000, PACE_BURST_MS = 2000 };
 
 struct pace {
 	int64_t began_us, ends_ms;
+	int64_t owes_until_ms;
 };
 
 static inline int64_t pace_clock_us(clockid_t clock)
@@ -36,10 +38,16 @@ static inline void pace_begin(struct pace *pace)
 
 static inline void pace_end(struct pace *pace, bool failed)
 {
-	const int64_t ms = (pace_clock_us(CLOCK_THREAD_CPUTIME_ID) - pace->began_us) * PACE_FACTOR / 1000;
+	const int64_t used_us = pace_clock_us(CLOCK_THREAD_CPUTIME_ID) - pace->began_us;
+	const int64_t owed_ms = used_us / 1000 + MIN(used_us * PACE_FACTOR / 1000, PACE_MAX_MS);
+	const int64_t now_ms = pace_clock_us(CLOCK_MONOTONIC) / 1000;
 
-	pace->ends_ms = pace_clock_us(CLOCK_MONOTONIC) / 1000 + (failed || ms > PACE_MAX_MS ? PACE_MAX_MS
-								 : ms < PACE_MIN_MS         ? PACE_MIN_MS
-											    : ms);
+	pace->owes_until_ms = MAX(pace->owes_until_ms, now_ms - used_us / 1000) + owed_ms;
+	/* A caller may write without waiting, and no pause is to be longer for that. */
+	pace->owes_until_ms = MIN(pace->owes_until_ms, now_ms + PACE_BURST_MS + PACE_MAX_MS);
+	if (failed)
+		pace->ends_ms = now_ms + PACE_MAX_MS;
+	else
+		pace->ends_ms = MAX(pace->owes_until_ms - PACE_BURST_MS, now_ms + PACE_MIN_MS);
 }
 #endif

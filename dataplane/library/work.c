@@ -141,8 +141,10 @@ int fairlead_work(struct fairlead *lb)
 	library_enter(lb);
 	if ((lb->addresses >= 0 && host_watch_drain(lb->addresses)) || lb->addresses_unread)
 		errors[0].code = library_read_addresses(lb, &errors[0]);
-	if (works && lb->outliers_are_stale)
+	if (lb->outliers_are_stale && dp_now_ms() >= lb->outliers_due_ms) {
+		lb->outliers_due_ms = dp_now_ms() + WORK_MS;
 		library_follow_outliers(lb);
+	}
 	if (lb->agent)
 		library_agent->work(lb);
 	if ((lb->outliers && outliers_work(lb->outliers)) || slow_start_is_due(&lb->ramps))

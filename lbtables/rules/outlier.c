@@ -72,6 +72,8 @@ static bool is_suspect(struct outlier *o, struct outlier_policy policy, struct o
 {
 	const enum outlier_result seen = count_failures(o, policy.after, counts, now_ms);
 
+	if (policy.is_default && counts.answered && !counts.refused) /* the failures are over, so the next one is news */
+		o->until_ms = now_ms;
 	if (now_ms < o->until_ms)
 		return false;
 	return seen || (policy.is_default && (counts.refused || o->refused));

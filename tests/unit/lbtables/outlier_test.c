@@ -238,6 +238,21 @@ static void by_default_one_refusal_is_probed_and_an_answer_ends_the_ejection(voi
 	assert_false(outlier_fails(&o));
 }
 
+static void by_default_clean_answers_end_the_rest(void **state)
+{
+	const struct outlier_counts mixed = {.attempts = 9, .answered = 8, .refused = 1};
+	struct outlier o = {0};
+
+	(void)state;
+	outlier_observe(&o, DEFAULT, mixed, 100);
+	outlier_probed(&o, DEFAULT, OUTLIER_ACCEPTS, 100);
+	outlier_observe(&o, DEFAULT, mixed, 200);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), 0);
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.attempts = 9, .answered = 9}, 300);
+	outlier_observe(&o, DEFAULT, mixed, 400);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), OUTLIER_PROBE_MS);
+}
+
 static void a_probe_that_takes_another_way_keeps_no_server_out_for_ever(void **state)
 {
 	struct outlier_policy policy = DEFAULT;
@@ -260,6 +275,7 @@ int main(void)
 	    cmocka_unit_test(random_histories_keep_the_promises),
 	    cmocka_unit_test(connections_without_data_raise_a_suspicion),
 	    cmocka_unit_test(by_default_one_refusal_is_probed_and_an_answer_ends_the_ejection),
+	    cmocka_unit_test(by_default_clean_answers_end_the_rest),
 	    cmocka_unit_test(a_probe_that_takes_another_way_keeps_no_server_out_for_ever),
 	    cmocka_unit_test(an_answer_ends_a_run_of_failures),
 	    cmocka_unit_test(without_the_option_counts_mark_a_backend),
