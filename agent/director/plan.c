@@ -18,7 +18,7 @@ static void take_out_ejected(struct director *d, struct dp_plan *plan)
 	for (const struct dp_service *s = pools.services; s < pools.services + pools.service_count; s++) {
 		for (uint32_t i = 0; i < s->server_count; i++) {
 			const bool serves = s->servers[i].state == LB_SERVER_ACTIVE && s->servers[i].weight;
-			const uint64_t words[] = {digest, serves};
+			const uint64_t words[] = {digest, serves, s->servers[i].state == LB_SERVER_CLOSED};
 
 			digest = ring_name(words, sizeof(words));
 		}

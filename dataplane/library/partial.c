@@ -37,7 +37,7 @@ static bool can_be_written_alone(const struct fairlead *lb, const struct static_
 {
 	if (!s->has_servers || !s->backend_count)
 		return false;
-	return !s->balancing.eject_after && !s->balancing.slow_start_s && !outliers_has_ejected(lb->outliers, s->name);
+	return !s->balancing.eject_after && !s->balancing.slow_start_s && !outliers_overrule(lb->outliers, s->name);
 }
 
 static bool takes_partial_writes(const struct fairlead *lb)

@@ -40,9 +40,25 @@ static uint32_t last_tier(const struct dp_service *s)
 	return lowest;
 }
 
+/* A handshake says nothing about a server's UDP. */
+static bool is_closed(const struct dp_service *s, const struct director_server *server)
+{
+	return server->state == LB_SERVER_CLOSED && !publishes_udp(s);
+}
+
+static bool has_closed(const struct dp_service *s)
+{
+	for (uint32_t i = 0; i < s->server_count; i++)
+		if (is_closed(s, &s->servers[i]))
+			return true;
+	return false;
+}
+
 static bool ejects_by_default(const struct dp_service *s, uint32_t serving)
 {
-	if (s->balancing.eject_after || s->balancing.eject_s == BALANCING_EJECT_OFF || serving < 2)
+	if (s->balancing.eject_after || s->balancing.eject_s == BALANCING_EJECT_OFF)
+		return false;
+	if (serving < 2 && !has_closed(s))
 		return false;
 	return s->balancing.scheduler != BALANCING_FO || !(s->server_options.flags & LB_POOL_RESETS);
 }
@@ -52,6 +68,7 @@ static void add_server(struct outliers *outliers, const struct dp_mesh *mesh, co
 		       const struct director_server *server, struct outlier_target target, size_t single_ports)
 {
 	target.is_server = true;
+	target.is_closed = is_closed(s, server);
 	target.address = address_of(server);
 	target.port = ntohs(server->port_be);
 	if (target.port) {
@@ -124,6 +141,20 @@ int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh)
 	return outliers_commit(outliers);
 }
 
+/* In a rolling restart, the next server may stop before the last one has passed its checks. */
+static void call_stand_ins(const struct outliers *outliers, const struct dp_service *s)
+{
+	struct director_server *servers = (struct director_server *)s->servers;
+
+	for (uint32_t i = 0; i < s->server_count; i++)
+		if (server_serves(&servers[i]))
+			return;
+	for (uint32_t i = 0; i < s->server_count; i++)
+		if (is_closed(s, &servers[i]) &&
+		    outliers_can_stand_in(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
+			servers[i].state = LB_SERVER_ACTIVE;
+}
+
 /* With the option, an ejected server loses its UDP flows too. */
 void outliers_take_out_servers(const struct outliers *outliers, const struct dp_service *s)
 {
@@ -134,6 +165,7 @@ void outliers_take_out_servers(const struct outliers *outliers, const struct dp_
 		if (server_serves(&servers[i]) &&
 		    outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
 			servers[i].state = state;
+	call_stand_ins(outliers, s);
 }
 
 /* A draining backend keeps its TCP connections but loses its bound clients, and its node

@@ -21,6 +21,7 @@ enum {
 	SURVEY_MS = 2000,   /* at all backends, through a new view */
 	SURVEYED_MAX = 512, /* backends without the option, in one survey */
 	LOOKED_MAX = 16,    /* servers with the default policy in one look, besides those that have just failed */
+	STAND_IN_MS = 3000, /* after its last answer, so that a dead server of an idle service does not pass for active */
 	NS_PER_MS = 1000000,
 };
 
@@ -35,6 +36,8 @@ struct outliers {
 	int64_t surveys_ms;
 	size_t surveys_from, looks_from;
 	struct probes probes;
+	bool needs_stand_in; /* the last server of some service refuses */
+	bool stand_ins_changed;
 	bool report_is_stale;
 	bool awaits_apply; /* the tables lag behind the rows, so the report does too */
 };
@@ -82,9 +85,28 @@ static bool is_due(const struct outliers *o, const struct watched *w, bool is_su
 
 	if (!w->policy.is_default)
 		return w->policy.after || is_surveyed;
+	if (w->is_closed && (o->needs_stand_in || w->can_stand_in))
+		return true;
 	if (place < LOOKED_MAX || (w->id && !w->has_totals) || w->rule.state != OUTLIER_WELL)
 		return true;
 	return w->rule.attempts >= w->policy.after || (o->view && watched_has_just_failed(w, o->view));
+}
+
+static void observe_closed(struct outliers *o, struct watched *w, struct outlier_counts counts, int64_t now_ms)
+{
+	bool accepts;
+
+	if (counts.answered)
+		w->stands_until_ms = now_ms + STAND_IN_MS;
+	else if (counts.refused)
+		w->stands_until_ms = 0;
+	accepts = now_ms < w->stands_until_ms;
+	if (accepts == w->can_stand_in)
+		return;
+	w->can_stand_in = accepts;
+	o->stand_ins_changed = true;
+	if (accepts)
+		say(o, w, "accepts connections before its check has passed; it serves while all others refuse them");
 }
 
 static void look(struct outliers *o, int64_t now_ms)
@@ -112,6 +134,8 @@ static void look(struct outliers *o, int64_t now_ms)
 		counts = count(o, w);
 		if (w->serves)
 			outlier_observe(&w->rule, w->policy, counts, now_ms);
+		else if (w->is_closed && w->policy.is_default)
+			observe_closed(o, w, counts, now_ms);
 	}
 	o->surveys_from += surveys ? SURVEYED_MAX : 0;
 	o->looks_from += LOOKED_MAX;
@@ -128,6 +152,25 @@ static int compare_services(const void *a, const void *b)
 	return strcmp(left->name, right->name);
 }
 
+static bool has_stand_in(const struct outliers *o, const char *service)
+{
+	for (const struct watched *w = o->now.at; w < o->now.at + o->now.count; w++)
+		if (w->can_stand_in && !strcmp(w->row.service, service))
+			return true;
+	return false;
+}
+
+/* May w be ejected after so many others, beyond the limit of half? */
+static bool is_dispensable(struct outliers *o, const struct watched *w, size_t held)
+{
+	if (!outlier_bears_no_load(&w->rule, w->policy))
+		return false;
+	if (held + 1 < w->serving)
+		return true;
+	o->needs_stand_in = true;
+	return has_stand_in(o, w->row.service);
+}
+
 /* claims: one service's. quotas: room for as many. Returns as rounds_work. */
 static bool grant_service(struct outliers *o, struct outlier_claim *claims, size_t count, struct outlier_quota **quotas)
 {
@@ -142,7 +185,7 @@ static bool grant_service(struct outliers *o, struct outlier_claim *claims, size
 	changed = shared && rounds_work(&o->rounds, shared, quotas, count, !o->awaits_apply, (int64_t)dp_now_ms());
 	for (size_t i = 0; i < count; i++) {
 		struct watched *w = claims[i].backend;
-		const bool fits = held < room || (outlier_bears_no_load(&w->rule, w->policy) && held + 1 < one->serving);
+		const bool fits = held < room || is_dispensable(o, w, held);
 
 		if (!shared || quotas[i]->stage == OUTLIER_HELD)
 			quotas[i]->stage = fits ? OUTLIER_HELD : OUTLIER_DENIED;
@@ -159,9 +202,10 @@ static bool grant(struct outliers *o)
 {
 	struct outlier_claim *claims = NULL;
 	struct outlier_quota **quotas;
-	bool changed = false;
+	bool changed = o->stand_ins_changed;
 	size_t count = 0;
 
+	o->stand_ins_changed = o->needs_stand_in = false;
 	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
 		w->rule.ejected = false;
 		if (!w->policy.after || !outlier_fails(&w->rule) ||
@@ -291,10 +335,18 @@ bool outliers_is_ejected(const struct outliers *o, const char *service, struct i
 	return w && w->row.ejected;
 }
 
-bool outliers_has_ejected(const struct outliers *o, const char *service)
+bool outliers_can_stand_in(const struct outliers *o, const char *service, struct ip_address address, uint16_t port)
+{
+	const struct outlier_row key = outlier_row_key(service, address, port);
+	const struct watched *w = find(&o->now, &key);
+
+	return w && w->can_stand_in;
+}
+
+bool outliers_overrule(const struct outliers *o, const char *service)
 {
 	for (size_t i = 0; o && i < o->now.count; i++)
-		if (o->now.at[i].row.ejected && !strcmp(o->now.at[i].row.service, service))
+		if ((o->now.at[i].row.ejected || o->now.at[i].can_stand_in) && !strcmp(o->now.at[i].row.service, service))
 			return true;
 	return false;
 }
@@ -339,6 +391,7 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 	    .is_counted_inside = t->is_counted_inside,
 	    .has_ipv6 = t->has_ipv6,
 	    .serves = t->serves,
+	    .is_closed = t->is_closed,
 	    .serving = t->serving,
 	    .ports = calloc(t->port_count + 1, sizeof(*w.ports)),
 	    .port_count = t->port_count,
@@ -379,6 +432,10 @@ static bool carry_over(struct watched *w, struct watched *old)
 	w->traffic = old->traffic;
 	w->inside = old->inside;
 	old->inside = NULL;
+	if (w->is_closed) {
+		w->can_stand_in = old->can_stand_in;
+		w->stands_until_ms = old->stands_until_ms;
+	}
 	if (!w->serves)
 		return true;
 	w->rule = old->rule;

@@ -57,6 +57,7 @@ struct outlier_target {
 	bool is_counted_inside; /* it is on an overlay network */
 	bool has_ipv6;          /* it may listen on IPv6 alone, which only a look inside shows */
 	bool serves;            /* false: it gets no new connections anyway */
+	bool is_closed;         /* it has failed its check, but gets the retries that all others refuse */
 	uint32_t serving;       /* of its service, without leader_ejects */
 	bool ejected;           /* with leader_ejects */
 };
@@ -78,7 +79,10 @@ void outliers_applied(struct outliers *outliers);
 /* All backends, one by one; NULL: past the last. Good until the next other call. */
 const struct outlier_row *outliers_row(const struct outliers *outliers, size_t i);
 bool outliers_is_ejected(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
-bool outliers_has_ejected(const struct outliers *outliers, const char *service); /* outliers may be NULL */
+/* Has this closed server accepted its last retries? It then serves while all others are ejected. */
+bool outliers_can_stand_in(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
+/* Is a backend of the service ejected, or can one stand in? outliers may be NULL. */
+bool outliers_overrule(const struct outliers *outliers, const char *service);
 bool outliers_is_claimed(const struct outliers *outliers, const char *service, struct ip_address address);
 /* Ejected or about to be, by its node's last answer. That is current only while a backend of the service fails here. */
 bool outliers_remote_is_out(const struct outliers *outliers, const char *service, struct dp_remote backend);

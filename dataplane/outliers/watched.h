@@ -9,7 +9,7 @@
 struct watched {
 	struct outlier_row row; /* first: lists are sorted and searched by it */
 	struct outlier_policy policy;
-	bool is_server, is_counted_inside, has_ipv6, serves;
+	bool is_server, is_counted_inside, has_ipv6, serves, is_closed;
 	uint32_t serving;
 	uint16_t *ports;
 	size_t port_count;
@@ -17,6 +17,8 @@ struct watched {
 	struct outlier rule;
 	struct outlier_quota quota;
 	bool claimed; /* as the caller knows it */
+	bool can_stand_in;
+	int64_t stands_until_ms;
 	uint32_t logged_level;
 	struct outlier_probe *probe; /* NULL: none runs */
 	void *inside;

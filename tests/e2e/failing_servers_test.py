@@ -165,7 +165,7 @@ class FailingServers(Premises):
             self.wait_out("failed")
             self.start(self.one)
             self.kill_and_restart(self.two, 1)
-        self.judge(arrivals)
+        self.judge(arrivals, refuses=True)
 
 
 class StaticTest(FailingServers, unittest.TestCase):
@@ -222,7 +222,7 @@ class StaticTest(FailingServers, unittest.TestCase):
         with self.changed(backends=[*backends, *closed], check={"type": "none"}), Arrivals(self.client, self.address, self.port, RATE):
             for server in self.farm.servers:
                 server.programs.kill()
-            wait_for(lambda: sorted(row["state"] for row in json.loads(self.node.fairlead("backends", "--json")))
+            wait_for(lambda: sorted(row["state"] for row in json.loads(self.node.fairlead("backends", "--json")) if row["state"] != "removed")
                      == ["active", *["ejected"] * 3], WAIT_S, "one server is left")
 
     def test_no_retry_goes_to_a_server_that_fails_a_stricter_check(self):
@@ -231,6 +231,24 @@ class StaticTest(FailingServers, unittest.TestCase):
             with self.subTest(check), self.changed(backends=[first | {"check": check}, second | {"port": 81}], check={"type": "none"}):
                 self.wait_out("failed")
                 self.assertRaises(ConnectionRefusedError, connect, self.client, self.address, self.port)
+
+    def test_server_stands_in_until_another_is_back(self):
+        with self.changed(check={"type": "tcp", "interval": "500ms", "fall": 6, "rise": 100}):
+            self.wait_served(self.address, port=self.port, within=START_S)
+            with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
+                self.wait_both_serve(arrivals)
+                self.kill(self.one)
+                self.wait_out("failed")
+                self.start(self.one)
+                self.kill(self.two)
+                wait_for(lambda: self.states() == ["active", "ejected"], WAIT_S, "the first server stands in")
+                self.start(self.two)
+                wait_for(lambda: self.states() == ["failed", "active"], WAIT_S, "the check decides again")
+                self.kill(self.two)
+                wait_for(lambda: self.states() == ["active", "failed"], WAIT_S, "it stands in for a failed server too")
+            self.judge(arrivals)
+            self.one.programs.kill()
+            self.wait_out("failed")
 
     def test_control_without_retries_fails(self):
         with self.changed(retries=0, eject="off"), self.clients() as arrivals:
