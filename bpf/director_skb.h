@@ -208,14 +208,22 @@ lb_global int fl_skb_edit(struct __sk_buff *skb)
 	return lb_direct_onward(d);
 }
 
-/* Is an answer with these addresses for the node itself, at any of its links? */
-lb_global int fl_skb_answers_node(struct __sk_buff *skb, uint64_t addrs)
+/*
+ * Sends an answer with these addresses to the node itself, at any of its links. TC_ACT_UNSPEC: it is for another host. A client's
+ * answer arrives as its replies do, because the kernel checks the reverse path of one that it forwards to a container.
+ */
+lb_global int fl_skb_answer_node(struct __sk_buff *skb, uint64_t addrs)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct fl_directed *s = FL_CPU(directed);
 
 	if (!config || !lb_is_machines_address(FL_LOOKUP(fl_director_state, 0), (uint32_t)(addrs >> 32)))
-		return 0;
-	return fl_lookup_route(skb, config, &FL_CPU(directed)->fib, addrs, 0, LB_PROTO_TCP, 0) == BPF_FIB_LKUP_RET_NOT_FWDED;
+		return TC_ACT_UNSPEC;
+	if (fl_lookup_route(skb, config, &s->fib, addrs, 0, LB_PROTO_TCP, 0) != BPF_FIB_LKUP_RET_NOT_FWDED)
+		return TC_ACT_UNSPEC;
+	if (addrs >> 32 != config->tunnel_be || skb->cb[FL_CB_HAIRPIN] || (s->d.flow.conn.word & LB_CONN_REPLY))
+		return fl_skb_to_loopback(skb);
+	return fl_skb_arrive_by_uplink(skb, config);
 }
 
 /* LB_DIRECT_ICMP or LB_DIRECT_RESET. By route, because the frame may have come through the cutter. */
@@ -243,8 +251,12 @@ lb_global int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 		if (bpf_skb_change_tail(skb, LB_RESET_FRAME, 0))
 			return TC_ACT_SHOT;
 	}
-	if (fl_is_cutter(skb->ifindex) && fl_skb_answers_node(skb, lb_swap_addrs(p.addrs)))
-		return fl_skb_to_loopback(skb);
+	if (fl_is_cutter(skb->ifindex)) {
+		const int sent = fl_skb_answer_node(skb, lb_swap_addrs(p.addrs));
+
+		if (sent != TC_ACT_UNSPEC)
+			return sent;
+	}
 	return fl_skb_to_client(skb, config, p.saddr_be);
 }
 

@@ -154,9 +154,9 @@ lb_inline bool lb_dial_reaches_holder(struct lb_env *env, const struct lb_dial *
 
 	if (!config || !(options & LB_POOL_BY_ARP) || (options & LB_POOL_NO_HAIRPIN))
 		return false;
-	if (!port.access)
+	if (!port.access || dial->frontend6) /* no rule applies to a node's IPv6 addresses */
 		return true;
-	return !dial->frontend6 && !lb_access_refuses(env, port.access, config->tunnel_be, dial->addr_be);
+	return !lb_access_refuses(env, port.access, config->tunnel_be, dial->addr_be);
 }
 
 enum lb_dial_way { LB_DIAL_DIRECTLY, LB_DIAL_BY_HAIRPIN, LB_DIAL_BY_HOLDER };

@@ -60,12 +60,12 @@ class OwnClients:
     def wait_known(self, count):
         pass
 
-    def check_switch(self, first, frontends, target=TARGET, address=None, **keys):
+    def check_switch(self, first, frontends, target=TARGET, address=None, clients=None, **keys):
         with self.listen(first, target) as old, self.listen(self.two, target) as new:
             primary = {"address": address or first.ip}
             backup = {"address": self.two.ip6 if address else self.two.ip, "backup": True}
             self.publish([self.entry([primary, backup], target, **keys)])
-            ends = [end for host in self.lab.hosts for each in frontends for end in self.open(old, host, each)]
+            ends = [end for host in clients or self.lab.hosts for each in frontends for end in self.open(old, host, each)]
             self.wait_known(len(ends) // 2)
             self.publish([self.entry([primary | {"state": "down"}, backup], target, **keys)])
             with contextlib.suppress(TimeoutError):
@@ -198,6 +198,20 @@ class ClusterTest(OwnClients, Cluster, unittest.TestCase):
 
     def test_rules_keep_the_nodes_out(self):
         self.check_switch(self.one, (SHARED,), forward="nat", addresses=[SHARED], announce="arp", allow=[self.client.ip])
+
+    def test_both_families_under_rules(self):
+        addresses = [SHARED, twin(SHARED)]
+        self.check_switch(self.one, addresses, **ANNOUNCED | {"addresses": addresses}, allow=[self.client.ip, self.client.ip6])
+
+    def test_y_containers_behind_a_reverse_path_filter(self):
+        """It runs late, because its containers stay."""
+        containers = [self.farm.add_container(host) for host in self.lab.hosts]
+        for host in self.lab.hosts:
+            self.change(host, "sysctl -w net.ipv4.conf.all.rp_filter=1", "sysctl -w net.ipv4.conf.all.rp_filter=0")
+        self.check_switch(self.one, (SHARED,), clients=containers, **ANNOUNCED)
+        for host in self.lab.hosts:  # docs/addresses.md asks for this on a second link
+            host.run("sysctl -w net.ipv4.conf.all.rp_filter=2")
+        self.check_switch(self.inner, (INNER,), clients=containers, addresses=[INNER], announce="arp", sources=[INNER])
 
     def test_standby_follows_the_holders_verdict(self):
         listener = self.listen(self.one, TARGET)
