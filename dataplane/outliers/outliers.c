@@ -21,7 +21,6 @@ enum {
 	SURVEY_MS = 2000,   /* at all backends, through a new view */
 	SURVEYED_MAX = 512, /* backends without the option, in one survey */
 	LOOKED_MAX = 16,    /* servers with the default policy in one look, besides those that have just failed */
-	STAND_IN_MS = 3000, /* after its last answer, so that a dead server of an idle service does not pass for active */
 	NS_PER_MS = 1000000,
 };
 
@@ -36,8 +35,6 @@ struct outliers {
 	int64_t surveys_ms;
 	size_t surveys_from, looks_from;
 	struct probes probes;
-	bool needs_stand_in; /* the last server of some service refuses */
-	bool stand_ins_changed;
 	bool report_is_stale;
 	bool awaits_apply; /* the tables lag behind the rows, so the report does too */
 };
@@ -85,28 +82,9 @@ static bool is_due(const struct outliers *o, const struct watched *w, bool is_su
 
 	if (!w->policy.is_default)
 		return w->policy.after || is_surveyed;
-	if (w->is_closed && (o->needs_stand_in || w->can_stand_in))
-		return true;
 	if (place < LOOKED_MAX || (w->id && !w->has_totals) || w->rule.state != OUTLIER_WELL)
 		return true;
 	return w->rule.attempts >= w->policy.after || (o->view && watched_has_just_failed(w, o->view));
-}
-
-static void observe_closed(struct outliers *o, struct watched *w, struct outlier_counts counts, int64_t now_ms)
-{
-	bool accepts;
-
-	if (counts.answered)
-		w->stands_until_ms = now_ms + STAND_IN_MS;
-	else if (counts.refused)
-		w->stands_until_ms = 0;
-	accepts = now_ms < w->stands_until_ms;
-	if (accepts == w->can_stand_in)
-		return;
-	w->can_stand_in = accepts;
-	o->stand_ins_changed = true;
-	if (accepts)
-		say(o, w, "accepts connections before its check has passed; it serves while all others refuse them");
 }
 
 static void look(struct outliers *o, int64_t now_ms)
@@ -134,8 +112,6 @@ static void look(struct outliers *o, int64_t now_ms)
 		counts = count(o, w);
 		if (w->serves)
 			outlier_observe(&w->rule, w->policy, counts, now_ms);
-		else if (w->is_closed && w->policy.is_default)
-			observe_closed(o, w, counts, now_ms);
 	}
 	o->surveys_from += surveys ? SURVEYED_MAX : 0;
 	o->looks_from += LOOKED_MAX;
@@ -152,12 +128,38 @@ static int compare_services(const void *a, const void *b)
 	return strcmp(left->name, right->name);
 }
 
-static bool has_stand_in(const struct outliers *o, const char *service)
+/* Has the closed servers of this service probed. Returns whether one can stand in. */
+static bool seek_stand_in(struct outliers *o, const char *service)
 {
-	for (const struct watched *w = o->now.at; w < o->now.at + o->now.count; w++)
-		if (w->can_stand_in && !strcmp(w->row.service, service))
-			return true;
-	return false;
+	const int64_t now_ms = (int64_t)dp_now_ms();
+	bool is_found = false;
+
+	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
+		if (!w->is_closed || strcmp(w->row.service, service) != 0)
+			continue;
+		probes_ask_closed(&o->probes, o->view, w, now_ms);
+		is_found |= w->stand_in.is_able;
+	}
+	return is_found;
+}
+
+/* A stand-in keeps its role when the server that it replaces fails its check too. Returns whether any has come or gone. */
+static bool follow_stand_ins(struct outliers *o)
+{
+	const int64_t now_ms = (int64_t)dp_now_ms();
+	bool changed = false;
+
+	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
+		const bool is_able = now_ms < w->stand_in.until_ms;
+
+		if (is_able && !w->stand_in.is_able)
+			say(o, w, "accepts connections before its check has passed; it serves while all others refuse them");
+		changed |= is_able != w->stand_in.is_able;
+		w->stand_in.is_able = is_able;
+		if (is_able && !w->serving)
+			probes_ask_closed(&o->probes, o->view, w, now_ms);
+	}
+	return changed;
 }
 
 /* May w be ejected after so many others, beyond the limit of half? */
@@ -165,10 +167,7 @@ static bool is_dispensable(struct outliers *o, const struct watched *w, size_t h
 {
 	if (!outlier_bears_no_load(&w->rule, w->policy))
 		return false;
-	if (held + 1 < w->serving)
-		return true;
-	o->needs_stand_in = true;
-	return has_stand_in(o, w->row.service);
+	return held + 1 < w->serving || seek_stand_in(o, w->row.service);
 }
 
 /* claims: one service's. quotas: room for as many. Returns as rounds_work. */
@@ -202,10 +201,9 @@ static bool grant(struct outliers *o)
 {
 	struct outlier_claim *claims = NULL;
 	struct outlier_quota **quotas;
-	bool changed = o->stand_ins_changed;
+	bool changed = follow_stand_ins(o);
 	size_t count = 0;
 
-	o->stand_ins_changed = o->needs_stand_in = false;
 	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
 		w->rule.ejected = false;
 		if (!w->policy.after || !outlier_fails(&w->rule) ||
@@ -340,13 +338,13 @@ bool outliers_can_stand_in(const struct outliers *o, const char *service, struct
 	const struct outlier_row key = outlier_row_key(service, address, port);
 	const struct watched *w = find(&o->now, &key);
 
-	return w && w->can_stand_in;
+	return w && w->stand_in.is_able;
 }
 
 bool outliers_overrule(const struct outliers *o, const char *service)
 {
 	for (size_t i = 0; o && i < o->now.count; i++)
-		if ((o->now.at[i].row.ejected || o->now.at[i].can_stand_in) && !strcmp(o->now.at[i].row.service, service))
+		if ((o->now.at[i].row.ejected || o->now.at[i].stand_in.is_able) && !strcmp(o->now.at[i].row.service, service))
 			return true;
 	return false;
 }
@@ -391,7 +389,7 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 	    .is_counted_inside = t->is_counted_inside,
 	    .has_ipv6 = t->has_ipv6,
 	    .serves = t->serves,
-	    .is_closed = t->is_closed,
+	    .is_closed = t->is_closed && t->policy.is_default,
 	    .serving = t->serving,
 	    .ports = calloc(t->port_count + 1, sizeof(*w.ports)),
 	    .port_count = t->port_count,
@@ -432,16 +430,16 @@ static bool carry_over(struct watched *w, struct watched *old)
 	w->traffic = old->traffic;
 	w->inside = old->inside;
 	old->inside = NULL;
-	if (w->is_closed) {
-		w->can_stand_in = old->can_stand_in;
-		w->stands_until_ms = old->stands_until_ms;
+	if (w->is_closed)
+		w->stand_in = old->stand_in;
+	if (w->serves) {
+		w->rule = old->rule;
+		w->quota = old->quota;
+		w->claimed = old->claimed;
+		w->rule.ejected = ejected;
 	}
-	if (!w->serves)
+	if (w->serves != old->serves || w->is_closed != old->is_closed)
 		return true;
-	w->rule = old->rule;
-	w->quota = old->quota;
-	w->claimed = old->claimed;
-	w->rule.ejected = ejected;
 	if (w->port_count == old->port_count && !memcmp(w->ports, old->ports, w->port_count * sizeof(*w->ports))) {
 		w->probe = old->probe;
 		old->probe = NULL;

@@ -79,7 +79,7 @@ void outliers_applied(struct outliers *outliers);
 /* All backends, one by one; NULL: past the last. Good until the next other call. */
 const struct outlier_row *outliers_row(const struct outliers *outliers, size_t i);
 bool outliers_is_ejected(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
-/* Has this closed server accepted its last retries? It then serves while all others are ejected. */
+/* Has this closed server passed its last probe? It then serves while all others are ejected. */
 bool outliers_can_stand_in(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
 /* Is a backend of the service ejected, or can one stand in? outliers may be NULL. */
 bool outliers_overrule(const struct outliers *outliers, const char *service);

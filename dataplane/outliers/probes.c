@@ -9,6 +9,7 @@ enum {
 	PROBES_MAX = 32,
 	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead backends */
 	ANSWERS_MAX = 256, /* that one call reads from the taps */
+	STAND_IN_MS = 2 * (OUTLIER_DEFAULT_PAUSE_MS + OUTLIER_DEFAULT_RETRIAL_MS),
 };
 
 void probes_end(struct probes *p, struct watched *w)
@@ -29,19 +30,20 @@ static int probe_inside(const struct probes *p, const struct watched *w)
 /* Only a socket can reach the program. */
 static void begin_probe(struct probes *p, const struct dp_view *view, struct watched *w)
 {
-	const size_t most = w->rule.state == OUTLIER_RETRIAL ? RETRIALS_MAX : PROBES_MAX;
+	const size_t most = w->rule.state == OUTLIER_SUSPECT ? PROBES_MAX : RETRIALS_MAX;
 
 	if (p->count >= most || !ip_address_is_set(w->dialled))
 		return;
 	w->probe = malloc(sizeof(*w->probe));
 	if (!w->probe)
 		return;
-	*w->probe = (struct outlier_probe){.address = w->dialled,
-					   .source = w->source,
-					   .needs_program = w->rule.may_hang,
-					   .timeout_ms = outlier_probe_ms(&w->rule, w->policy),
-					   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = arc4random()},
-					   .taps = &p->taps};
+	*w->probe =
+	    (struct outlier_probe){.address = w->dialled,
+				   .source = w->source,
+				   .needs_program = w->rule.may_hang,
+				   .timeout_ms = w->is_closed ? OUTLIER_DEFAULT_RETRIAL_MS : outlier_probe_ms(&w->rule, w->policy),
+				   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = arc4random()},
+				   .taps = &p->taps};
 	if (view && !w->rule.may_hang)
 		w->probe->raw.source_port = watched_raw_port(w, view);
 	p->count++;
@@ -76,6 +78,19 @@ static int probe_ports(struct probes *p, const struct dp_view *view, struct watc
 	return result == OUTLIER_REFUSES && w->has_ipv6 ? probe_inside(p, w) : result;
 }
 
+void probes_ask_closed(struct probes *p, const struct dp_view *view, struct watched *w, int64_t now_ms)
+{
+	int result;
+
+	if (now_ms < w->stand_in.probes_ms)
+		return;
+	result = probe_ports(p, view, w, now_ms);
+	if (result < 0)
+		return;
+	w->stand_in.until_ms = result == OUTLIER_ACCEPTS ? now_ms + STAND_IN_MS : 0;
+	w->stand_in.probes_ms = now_ms + OUTLIER_DEFAULT_PAUSE_MS;
+}
+
 /* A probe without a result is repeated at the next look. */
 static void probe(struct probes *p, const struct dp_view *view, struct watched *w, int64_t now_ms)
 {
@@ -107,7 +122,9 @@ void probes_work(struct probes *p, const struct dp_view *view, bool begins, int6
 	for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++) {
 		const bool has_failed = outlier_fails(&w->rule);
 
-		if (begins || w->probe)
+		if (w->is_closed && w->probe)
+			probes_ask_closed(p, view, w, now_ms);
+		else if (begins || w->probe)
 			probe(p, view, w, now_ms);
 		if (!has_failed && outlier_fails(&w->rule) && w->policy.is_default)
 			retry_others(p, view, w, now_ms);

@@ -17,6 +17,8 @@ struct probes {
 bool probes_take_answers(struct probes *probes);
 /* Advances the running probes. begins: also starts those that are due. view may be NULL. */
 void probes_work(struct probes *probes, const struct dp_view *view, bool begins, int64_t now_ms);
+/* Probes a closed server, unless it has just been. The result goes to its stand_in. */
+void probes_ask_closed(struct probes *probes, const struct dp_view *view, struct watched *w, int64_t now_ms);
 /* Cancels this backend's probe, if it has one. */
 void probes_end(struct probes *probes, struct watched *w);
 /* Closes the taps if no probe has run since the last call. */

@@ -6,6 +6,13 @@
 #include "dataplane/outliers/probe.h"
 #include "lbtables/rules/outlier_quota.h"
 
+/* Of a closed server. */
+struct stand_in {
+	int64_t until_ms;  /* so long its last passed probe counts */
+	int64_t probes_ms; /* the earliest time for the next one */
+	bool is_able;      /* as the caller knows it */
+};
+
 struct watched {
 	struct outlier_row row; /* first: lists are sorted and searched by it */
 	struct outlier_policy policy;
@@ -17,8 +24,7 @@ struct watched {
 	struct outlier rule;
 	struct outlier_quota quota;
 	bool claimed; /* as the caller knows it */
-	bool can_stand_in;
-	int64_t stands_until_ms;
+	struct stand_in stand_in;
 	uint32_t logged_level;
 	struct outlier_probe *probe; /* NULL: none runs */
 	void *inside;

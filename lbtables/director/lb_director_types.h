@@ -470,6 +470,7 @@ enum lb_resort {
 	LB_RESORT_STANDBY = 1 << 2,
 	LB_RESORT_CLOSED = 1 << 3,
 	LB_RESORT_ALL = (1 << 4) - 1,
+	LB_RESORT_UNTRIED = LB_RESORT_ALL & ~LB_RESORT_FAILED,
 };
 
 /* The state of a scheduler's scan (lb_pool.h). */

@@ -18,6 +18,16 @@ lb_inline uint64_t lb_pool_inactive(const struct lb_server *server, uint64_t flo
 	return inactive > 256 && server->forward >= LB_FORWARD_DR ? 240 + inactive / 16 : inactive;
 }
 
+/* The enum lb_resort that admits a server in this state, or 0. */
+lb_inline uint32_t lb_pool_resort_of(uint32_t state)
+{
+	if (state == LB_SERVER_EJECTED)
+		return LB_RESORT_EJECTED;
+	if (state == LB_SERVER_CLOSED)
+		return LB_RESORT_CLOSED;
+	return state == LB_SERVER_STANDBY ? LB_RESORT_STANDBY : 0;
+}
+
 /* May a server that is not active be picked, or any server for a retry? Only a SYN avoids an ejected one. */
 lb_inline bool lb_pool_admits(struct lb_env *env, struct lb_pick *pick, uint32_t id, uint32_t state)
 {
@@ -26,11 +36,7 @@ lb_inline bool lb_pool_admits(struct lb_env *env, struct lb_pick *pick, uint32_t
 		return state == LB_SERVER_EJECTED && pick->unlimited;
 	if (id == pick->avoided)
 		return false;
-	if (state == LB_SERVER_EJECTED)
-		return pick->resort & LB_RESORT_EJECTED;
-	if (state == LB_SERVER_CLOSED)
-		return pick->resort & LB_RESORT_CLOSED;
-	if (state != LB_SERVER_ACTIVE && (state != LB_SERVER_STANDBY || !(pick->resort & LB_RESORT_STANDBY)))
+	if (state != LB_SERVER_ACTIVE && !(pick->resort & lb_pool_resort_of(state)))
 		return false;
 	return (pick->resort & LB_RESORT_FAILED) || !lb_has_just_failed(lb_env_state(env), id, pick->port_be, pick->now);
 }

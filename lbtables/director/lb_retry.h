@@ -187,7 +187,7 @@ lb_inline void lb_retry_count_refusal(struct lb_env *env, struct lb_directed *d)
 }
 
 /*
- * After lb_retry_count_refusal. Is a server that has just failed, or is out, still worth a try? It may be back, as in a rolling
+ * After lb_retry_count_refusal. Is a server that has just failed still worth a try? It may be back, as in a rolling
  * restart, but a client must also learn soon if all refuse. The first row that fits decides.
  *
  *   the handshake                                                  is worth it
@@ -224,7 +224,7 @@ lb_cold int lb_retry_withholds(struct lb_env *env, struct lb_directed *d)
 	if (refusals > LB_QUICK_REFUSALS &&
 	    !lb_retry_is_allowed(env, d->flow.conn.word, (refusals - LB_QUICK_REFUSALS) * LB_HISTORY_RETRY))
 		return 0;
-	return lb_retry_takes_last_resort(d, history) || lb_retry_find_other(env, d, LB_RESORT_STANDBY);
+	return lb_retry_takes_last_resort(d, history) || lb_retry_find_other(env, d, LB_RESORT_UNTRIED);
 }
 
 /*
@@ -250,7 +250,7 @@ lb_inline int lb_retry_refused(struct lb_env *env, struct lb_directed *d, uint32
 {
 	if (lb_conn_idle(d->flow.conn.word, d->now) >= LB_TICKS_REFUSED || !lb_retry_is_allowed(env, d->flow.conn.word, history))
 		return LB_RETRY_LEAVES;
-	if (lb_history_has_moved(history, d->flow.conn.word) && lb_retry_find_other(env, d, LB_RESORT_STANDBY))
+	if (lb_history_has_moved(history, d->flow.conn.word) && lb_retry_find_other(env, d, LB_RESORT_UNTRIED))
 		return LB_RETRY_MOVES;
 	return lb_retry_find_other(env, d, LB_RESORT_ALL) ? LB_RETRY_MOVES : LB_RETRY_LEAVES;
 }

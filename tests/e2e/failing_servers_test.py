@@ -135,6 +135,13 @@ class FailingServers(Premises):
         for server in self.farm.servers * 2:
             self.kill_and_restart(server, 0.3)
 
+    def restart_slowly(self, second_s=1):
+        """The second server stops before the first has passed its checks again."""
+        self.kill(self.one)
+        self.wait_out("failed")
+        self.start(self.one)
+        self.kill_and_restart(self.two, second_s)
+
     def test_server_is_killed(self):
         retries = Balancers.metric(self.serving_node(), "server_retries_total")
         with self.clients() as arrivals:
@@ -159,12 +166,8 @@ class FailingServers(Premises):
         self.judge(arrivals, refuses=True)
 
     def test_first_restart_outlasts_the_check(self):
-        """The second server stops before the first has passed its checks again."""
         with self.clients() as arrivals:
-            self.kill(self.one)
-            self.wait_out("failed")
-            self.start(self.one)
-            self.kill_and_restart(self.two, 1)
+            self.restart_slowly()
         self.judge(arrivals, refuses=True)
 
 
@@ -247,8 +250,20 @@ class StaticTest(FailingServers, unittest.TestCase):
                 self.kill(self.two)
                 wait_for(lambda: self.states() == ["active", "failed"], WAIT_S, "it stands in for a failed server too")
             self.judge(arrivals)
+            time.sleep(4)  # without clients, for longer than a probe counts
+            self.assertEqual(self.states(), ["active", "failed"])
             self.one.programs.kill()
             self.wait_out("failed")
+
+    def test_slow_restart_with_affinity_or_a_stopped_spare(self):
+        backends = self.mesh["services"][0]["backends"]
+        spare = {"address": self.family(self.lab.router.ip), "port": 81}
+        for keys in ({"affinity": "10m"}, {"backends": [*backends, spare]}):
+            with self.subTest(keys), self.changed(**keys):
+                wait_for(lambda: self.states().count("active") == 2, START_S, "both servers are in")
+                with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
+                    self.restart_slowly(3)
+                self.judge(arrivals)
 
     def test_control_without_retries_fails(self):
         with self.changed(retries=0, eject="off"), self.clients() as arrivals:

@@ -204,6 +204,22 @@ static void closed_server_gets_only_refused_clients(void **state)
 	}
 }
 
+static void second_retry_gets_the_closed_server_that_has_not_refused(void **state)
+{
+	(void)state;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "111");
+	servers[1].state = servers[2].state = LB_SERVER_CLOSED;
+	apply();
+	for (uint32_t n = 1; n <= 20; n++) {
+		uint32_t second;
+
+		assert_int_equal(refuse(n), 3);
+		second = refuse(n);
+		assert_int_equal(server_of(client(n), TCP_SYN), 3 - second);
+		pass(3);
+	}
+}
+
 static void server_that_leaves_loses_its_connections(void **state)
 {
 	struct outcome seen;
@@ -275,6 +291,7 @@ int main(void)
 	    CASE(backup_is_the_last_resort),
 	    CASE(ejected_server_is_the_last_resort_of_its_backup),
 	    CASE(closed_server_gets_only_refused_clients),
+	    CASE(second_retry_gets_the_closed_server_that_has_not_refused),
 	    CASE(server_that_leaves_loses_its_connections),
 	    CASE(drain_waits_for_each_use),
 	};
