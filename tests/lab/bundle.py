@@ -23,7 +23,7 @@ http {{
     access_log {access_log};
     sendfile on;
     tcp_nopush on;
-    keepalive_timeout 65;
+    keepalive_timeout 1h;
     keepalive_requests 1000000;
     client_max_body_size 0;
     client_body_temp_path /data/body;
