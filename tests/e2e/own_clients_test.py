@@ -209,8 +209,9 @@ class ClusterTest(OwnClients, Cluster, unittest.TestCase):
         for host in self.lab.hosts:
             self.change(host, "sysctl -w net.ipv4.conf.all.rp_filter=1", "sysctl -w net.ipv4.conf.all.rp_filter=0")
         self.check_switch(self.one, (SHARED,), clients=containers, **ANNOUNCED)
+        self.doCleanups()
         for host in self.lab.hosts:  # docs/addresses.md asks for this on a second link
-            host.run("sysctl -w net.ipv4.conf.all.rp_filter=2")
+            self.change(host, "sysctl -w net.ipv4.conf.all.rp_filter=2", "sysctl -w net.ipv4.conf.all.rp_filter=0")
         self.check_switch(self.inner, (INNER,), clients=containers, addresses=[INNER], announce="arp", sources=[INNER])
 
     def test_standby_follows_the_holders_verdict(self):
