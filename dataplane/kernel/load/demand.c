@@ -93,7 +93,8 @@ static uint32_t server_ids_used(const struct lb_director_tables *t)
 
 static void of_servers(const struct lb_director_tables *t, const struct dp_mesh *mesh, struct fl_sizes *sizes)
 {
-	uint64_t pools = 1, servers = server_ids_used(t), cells = 0;
+	const uint64_t used = server_ids_used(t);
+	uint64_t pools = 1, servers = 0, cells = 0;
 
 	for (uint32_t id = 1; id < sizes_entries(sizes, FL_SIZE_POOLS); id++)
 		pools += t->pools[id].name != 0;
@@ -107,7 +108,8 @@ static void of_servers(const struct lb_director_tables *t, const struct dp_mesh 
 					  .server_count = s->server_count, .ring_size = s->ring_size, .balancing = s->balancing});
 	}
 	need(sizes, FL_SIZE_POOLS, pools);
-	need(sizes, FL_SIZE_SERVERS, servers);
+	/* As much as the next apply of this mesh will ask for. That one may eject a server, and must not wait for a growth. */
+	need(sizes, FL_SIZE_SERVERS, MAX(used, 1 + servers) + servers);
 	need(sizes, FL_SIZE_CELLS, cells / SLOTS_PER_ENTRY);
 }
 
