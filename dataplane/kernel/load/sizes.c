@@ -30,10 +30,10 @@ static const struct fl_sizes least = {.halvings = {
 					  [FL_SIZE_SOCKETS] = 3,   /* 8,192 */
 				      }};
 
-/* A node that begins with servers seldom has namespaces too. */
+/* A node that begins with servers seldom has namespaces too. It gets two rings for each pool. */
 static const uint8_t beside_servers[FL_SIZE_COUNT] = {
     [FL_SIZE_SLOTS] = 5, [FL_SIZE_BACKENDS] = 2, [FL_SIZE_TASKS] = 3,     [FL_SIZE_INDEX] = 3,   [FL_SIZE_ACCESS] = 3,
-    [FL_SIZE_FLOWS] = 5, [FL_SIZE_BINDINGS] = 3, [FL_SIZE_REDIRECTS] = 3, [FL_SIZE_SOCKETS] = 2,
+    [FL_SIZE_FLOWS] = 5, [FL_SIZE_BINDINGS] = 3, [FL_SIZE_REDIRECTS] = 3, [FL_SIZE_SOCKETS] = 2, [FL_SIZE_RINGS] = 2,
 };
 
 /*
