@@ -32,8 +32,8 @@ enum {
 /* A SYN without a history may meet the same server again, and Linux sends its second one before the daemon can eject that. */
 enum { LB_QUICK_REFUSALS = 2 };
 
-/* Refusals are timed in units of about a millisecond. A SYN that has waited for its timer (RFC 6298) comes after a longer pause. */
-enum { LB_REFUSAL_TIME_SHIFT = 20, LB_REFUSAL_PAUSE = 450 };
+/* Refusals are timed in quarters of a tick. A SYN that has waited for its timer (RFC 6298) comes at least three later. */
+enum { LB_TICK_QUARTERS = 4, LB_REFUSAL_PAUSE_QUARTERS = 3 };
 
 /* Is this a server's reset of a SYN? A SYN-ACK before it may have been lost, or a forged handshake's. */
 lb_inline bool lb_is_refusal(uint64_t word, uint32_t tcp_flags)
@@ -161,13 +161,13 @@ lb_inline bool lb_history_has_moved(uint32_t history, uint64_t word)
  * resets the stray ACK, and may give each repeated SYN another port, which has no history. So this entry's key has the number in
  * place of the ports.
  *
- *   numbers[0]  the count     numbers[1]  the time of the last one     to_ports  1: it came without a pause after another
+ *   numbers[0]  the count     numbers[1]  the last one's quarter of its tick     to_ports  1: it came without a pause after another
  */
 lb_inline void lb_retry_count_refusal(struct lb_env *env, struct lb_directed *d)
 {
-	const uint32_t time = (uint32_t)(lb_env_now_ns(env) >> LB_REFUSAL_TIME_SHIFT);
+	const uint32_t quarter = (uint32_t)(lb_env_now_ns(env) >> (LB_TICK_SHIFT - 2)) - d->now * LB_TICK_QUARTERS;
 	struct lb_conn *entry = &d->record.conn;
-	uint32_t count = 0;
+	uint32_t count = 0, pause = 0;
 
 	lb_history_key(&d->flow.conn, entry);
 	entry->ports = d->segment.numbers.ack;
@@ -176,12 +176,13 @@ lb_inline void lb_retry_count_refusal(struct lb_env *env, struct lb_directed *d)
 			return;
 		if (lb_conn_idle(entry->word, d->now) < LB_TICKS_REFUSED)
 			count = entry->numbers[0];
+		pause = (uint32_t)lb_conn_idle(entry->word, d->now) * LB_TICK_QUARTERS + quarter - entry->numbers[1];
 		if (!lb_conn_remove(env, d->record.index, entry->word))
 			return;
 	}
-	entry->to_ports = count && time - entry->numbers[1] < LB_REFUSAL_PAUSE;
+	entry->to_ports = count && pause < LB_REFUSAL_PAUSE_QUARTERS;
 	entry->numbers[0] = count + 1;
-	entry->numbers[1] = time;
+	entry->numbers[1] = quarter;
 	entry->word = (uint64_t)d->now << 32 | LB_CONN_MISSED;
 	lb_conn_insert(env, &d->record);
 }
