@@ -89,6 +89,8 @@ static void shift(const struct lb_director_tables *t, uint32_t ticks)
 	for (struct lb_state_line *line = t->state->lines; line < t->state->lines + LB_IP_ID_COUNTERS; line++)
 		for (uint64_t *failure = line->failures; failure < line->failures + LB_FAILURES_IN_LINE; failure++)
 			*failure += *failure ? (uint64_t)ticks << 32 : 0;
+	for (struct lb_collision *c = t->state->collisions; c < t->state->collisions + LB_COLLISIONS; c++)
+		c->tick += c->tag ? ticks : 0;
 	for (struct lb_server *s = t->servers; s < t->servers + SERVERS; s++) {
 		s->path_mtu_at += s->path_mtu ? ticks : 0;
 		if (s->forward < LB_FORWARD_DR && s->refusal)
