@@ -28,8 +28,10 @@ class KernelMemory:
             self.parts["maps", each.get("name")] += each["bytes_memlock"] + further_cpus * _bytes_per_cpu(each)
         for each in programs:
             self.parts["programs", each["name"]] += each["bytes_memlock"] + each.get("bytes_jited", 0)
-        used = {each.get("btf_id") for each in programs + maps}
-        self.parts["BTF", "BTF"] = sum(each["size"] for number, each in _listed(host, "btf").items() if number in used)
+        # Not by a map's btf_id: on Linux 6.18, bpftool shows that of the map before for one without BTF, even another host's.
+        for each in _listed(host, "btf").values():
+            if own & set(each["map_ids"]) or any(program["id"] in each["prog_ids"] for program in programs):
+                self.parts["BTF", "BTF"] += each["size"]
         self.names = {name for _, name in self.parts}
         self.mib = self.parts.total() / MIB
         self.mib_per_cpu = sum(map(_bytes_per_cpu, maps)) / MIB
