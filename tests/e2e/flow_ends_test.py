@@ -7,7 +7,7 @@ import unittest
 
 from dpdk_test import needs_dpdk
 from premises import QUICK_CHECK, WAIT_S, Premises
-from support import connect, flows, make_socket, reasons, send_until_answered, start_lab, wait_for
+from support import connect, flows, make_socket, send_until_answered, start_lab, wait_for, wait_peers_answer
 from lab.servers import ECHO, HTTP, VIP, VIP6
 
 DATABASE, LOG = 5432, 514
@@ -109,7 +109,7 @@ class DeadNodeTest(unittest.TestCase):
             return {*found.answers, *found.errors}
         lab.start_daemons(mesh)
         wait_for(lambda: answers() == {"web1", "web2"}, WAIT_S, "both tasks answer")
-        wait_for(lambda: reasons(live)["tunnel_probe"] >= 4, WAIT_S, "the nodes know that each answers probes")
+        wait_peers_answer(lab)
         talker, peer = (self.enterContext(make_socket(where, socket.SOCK_DGRAM, LOG)) for where in (tasks[0], lab.client))
         wait_for(lambda: peer.sendto(b"hello", (dead.ip, LOG)) and select.select([talker], [], [], 1)[0], WAIT_S, "the task hears its peer")
         for is_up, names in (False, {"web1"}), (True, {"web1", "web2"}), (False, {"web1"}):

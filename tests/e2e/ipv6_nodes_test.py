@@ -10,7 +10,7 @@ Nodes that have only IPv6 between them, as a static pair and as a cluster.
 import socket
 import unittest
 
-from support import ECHO, WEB, Http, ask_udp, checksum_errors, make_socket, reasons, start_lab, wait_for
+from support import ECHO, WEB, Http, ask_udp, checksum_errors, make_socket, reasons, start_lab, wait_for, wait_peers_answer
 from lab import image
 from lab.machine import CommandError
 
@@ -42,6 +42,7 @@ class StaticPairTest(unittest.TestCase):
         add_front(lab)
         cls.mesh = cls.mesh_of([cls.web])
         lab.start_daemons(cls.mesh)
+        wait_peers_answer(lab)
 
     @classmethod
     def mesh_of(cls, webs):

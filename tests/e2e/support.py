@@ -252,6 +252,14 @@ def checksum_errors(lab):
     return {name: counts for name, counts in wrong.items() if counts}
 
 
+def wait_peers_answer(lab):
+    """A static node without a next hop to its peer counts that as dead if it starts 3 s later, until it has read a probe's answer."""
+    def has_heard(host):
+        log = host.daemon.log()
+        return reasons(host)["tunnel_probe"] >= 4 and log.count("does not answer; its backends") == log.count("answers again")
+    wait_for(lambda: all(map(has_heard, lab.hosts)), 30, "the nodes know that each answers probes")
+
+
 def reasons(host):
     """{why: packets}: what the host's data plane did."""
     return json.loads(host.fairlead("counters", "--json"))

@@ -13,7 +13,7 @@ import re
 import sys
 import unittest
 
-from support import ECHO, WEB, Http, ask_udp, start_lab, wait_for
+from support import ECHO, WEB, Http, ask_udp, start_lab, wait_for, wait_peers_answer
 from lab.tun import TunLink
 
 OWN, PEER = "172.31.7.1", "172.31.7.2"
@@ -155,6 +155,7 @@ class VpnTest(UplinkCase):
             node["vtep"] = address
         cls.lab.uplink_arguments = ("--uplink", "tun0")
         cls.lab.start_daemons(cls.mesh)
+        wait_peers_answer(cls.lab)
 
     def test_through_the_vpn(self):
         self.assertIn("tc on tun0 (a link without Ethernet)", self.host.daemon.log())
