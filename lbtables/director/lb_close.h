@@ -104,6 +104,8 @@ lb_cold int lb_lease_close_on(struct lb_env *env, const struct lb_directed *d, u
 		change = lb_lease_from_server(lease, word, d->flow.conn.word, &d->segment.numbers);
 	else
 		change = lb_lease_from_client(lease, word, d->flow.conn.word, &d->segment.numbers);
+	change.clear = (uint32_t)lb_unknown(change.clear, word);
+	change.set = (uint32_t)lb_unknown(change.set, word);
 	LB_NO_UNROLL
 	for (uint64_t i = 0; i < LB_CONN_TRIES; i++) {
 		const uint32_t flags = lb_lease_changed(word, change);

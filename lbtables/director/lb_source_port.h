@@ -12,7 +12,8 @@ enum {
 	LB_PORT_FLOODED = 48,    /* the next half-open or reset one at any age, if all were such */
 };
 
-enum lb_probe { LB_PROBE_TAKEN, LB_PROBE_FULL, LB_PROBE_BUSY, LB_PROBE_RACE };
+/* Those before LB_PROBE_BUSY end the search. */
+enum lb_probe { LB_PROBE_TAKEN, LB_PROBE_FULL, LB_PROBE_REPEAT, LB_PROBE_BUSY, LB_PROBE_RACE };
 
 /*
  * May the port of a flow that has probably ended give way? The more such ports a new flow has met, the sooner: after 4 s at
@@ -170,15 +171,38 @@ lb_cold int lb_port_renews(struct lb_env *env, struct lb_directed *d)
 	       __sync_val_compare_and_swap(&entry->word, word, (uint64_t)d->now << 32 | (uint32_t)word) == word;
 }
 
-/* Adds the entry for replies to the source port that d->flow names. */
-lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d)
+/* Makes up for a lookup that lb_direct_syn.h has put off. It must come before the first write. */
+lb_cold int lb_open_repeats(struct lb_env *env, struct lb_directed *d)
+{
+	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
+
+	if (!director)
+		return 1;
+	if (d->repeat == LB_REPEAT_UNKNOWN) {
+		lb_conn_fetch(env, director, d->flow.hash);
+		d->record = d->flow;
+		d->repeat = lb_conn_find_away(env, director, &d->record) ? LB_REPEAT_YES : LB_REPEAT_NO;
+	}
+	return d->repeat;
+}
+
+/*
+ * Adds the entry for replies to the source port that d->flow names. has_port: lb_port_propose's result. The verifier would follow
+ * a test in the caller's loop once for each probe.
+ */
+lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, int has_port)
 {
 	struct lb_director *director = env && d ? lb_env_director(env) : (struct lb_director *)0;
+	const struct lb_director_state *state = director ? lb_env_state(env) : (const struct lb_director_state *)0;
 	bool is_held, forgets_client = false;
 	int claim;
 
-	if (!director)
+	if (!director || !state)
 		return LB_PROBE_FULL;
+	if (d->repeat && lb_open_repeats(env, d))
+		return LB_PROBE_REPEAT;
+	if (!has_port || lb_node_port_is_avoided(state, d))
+		return LB_PROBE_BUSY;
 	lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
 	d->other.hash = lb_conn_hash(director, &d->other.conn);
 	lb_conn_fetch(env, director, d->other.hash);
@@ -208,21 +232,6 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d)
 		lb_port_forget_client(env, d);
 	lb_server_filter_add(director, lb_server_filter_bit(&d->other.conn));
 	return LB_PROBE_TAKEN;
-}
-
-/* Makes up for a lookup that lb_direct_syn.h has put off. It must come before the first write. */
-lb_cold int lb_open_repeats(struct lb_env *env, struct lb_directed *d)
-{
-	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
-
-	if (!director)
-		return 1;
-	if (d->repeat == LB_REPEAT_UNKNOWN) {
-		lb_conn_fetch(env, director, d->flow.hash);
-		d->record = d->flow;
-		d->repeat = lb_conn_find_away(env, director, &d->record) ? LB_REPEAT_YES : LB_REPEAT_NO;
-	}
-	return d->repeat;
 }
 
 /* Goes on to the next probe, or to the next search of lb_port_probe.h. 0: the last one is over. */
@@ -259,13 +268,7 @@ lb_cold int lb_open_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_direct
 	}
 	LB_NO_UNROLL
 	for (uint64_t i = 0; i < LB_PROBES_IN_WINDOW + 2 * LB_PORT_PROBES; i++) {
-		bool has_port;
-
-		__asm__ __volatile__("" : "+r"(state)); /* one stack slot, not one for each table */
-		has_port = lb_port_propose(env, d, d->probe) && !lb_node_port_is_avoided(state, d);
-		if (d->repeat && lb_open_repeats(env, d))
-			return LB_PROBE_RACE;
-		result = has_port ? lb_port_take(env, d) : LB_PROBE_BUSY;
+		result = lb_port_take(env, d, lb_port_propose(env, d, d->probe));
 		if ((d->flow.conn.word & LB_CONN_UDP) && result == LB_PROBE_TAKEN && lb_node_port_gives_back(env, hook, d))
 			result = LB_PROBE_BUSY;
 		if (result < LB_PROBE_BUSY || adopts || !lb_port_next_probe(env, d))

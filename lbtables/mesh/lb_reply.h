@@ -45,6 +45,17 @@ lb_inline enum lb_parsed lb_parse_task_icmp(struct lb_ip *p, const uint8_t *end)
 	return LB_PARSED_OK;
 }
 
+/* Has this way of the bucket the reply's flow? */
+lb_inline bool lb_reply_is_at(struct lb_env *env, struct lb_packet6 *p6, const struct lb_flow_bucket *bucket, uint32_t way,
+			      uint64_t key, uint16_t target_port_be, uint64_t *value, struct lb_port *port)
+{
+	*value = lb_flow_read(p6, bucket, way, key);
+	if (!*value)
+		return false;
+	*port = lb_flow_published(env, key, *value);
+	return port->ring && port->target_port_be == target_port_be;
+}
+
 /* A task's flow with a client, whichever published port it came through. */
 lb_inline struct lb_flow *lb_reply_flow(struct lb_env *env, struct lb_flow_bucket *bucket,
 					uint64_t key, uint16_t target_port_be, uint64_t *value,
@@ -55,15 +66,28 @@ lb_inline struct lb_flow *lb_reply_flow(struct lb_env *env, struct lb_flow_bucke
 	if (!bucket)
 		return (struct lb_flow *)0;
 #pragma GCC unroll 8
-	for (uint32_t i = 0; i < LB_WAYS; i++) {
-		*value = lb_flow_read(p6, bucket, i, key);
-		if (!*value)
-			continue;
-		*port = lb_flow_published(env, key, *value);
-		if (port->ring && port->target_port_be == target_port_be)
-			return &bucket->way[i];
-	}
+	for (uint32_t i = 0; i < LB_WAYS; i++)
+		if (lb_reply_is_at(env, p6, bucket, i, key, target_port_be, value, port))
+			return &bucket->way[lb_unknown(i, *value) % LB_WAYS];
 	return (struct lb_flow *)0;
+}
+
+/* The way of that flow in its bucket, or in the one that it had before a resize. LB_WAYS: none. */
+lb_cold uint32_t lb_reply_find_way(struct lb_env *env, uint64_t key, uint32_t target_port_be, uint32_t is_before)
+{
+	const struct lb_config *config = env ? lb_env_config(env) : (const struct lb_config *)0;
+	const struct lb_flow_bucket *bucket;
+	struct lb_port port;
+	uint64_t value;
+
+	if (!config)
+		return LB_WAYS;
+	bucket = is_before ? lb_flow_bucket_before(env, config, key) : lb_flow_bucket_of(env, config, key);
+	LB_NO_UNROLL
+	for (uint32_t i = 0; bucket && i < LB_WAYS; i++)
+		if (lb_reply_is_at(env, lb_packet6(env), bucket, i, key, (uint16_t)target_port_be, &value, &port))
+			return i;
+	return LB_WAYS;
 }
 
 /* The longest packet that fits into the tunnel to another node. */
@@ -223,19 +247,17 @@ lb_inline struct lb_flow *lb_reply_flow_elsewhere(struct lb_env *env, const stru
 						  uint64_t *value, struct lb_port *port)
 {
 	struct lb_flow_bucket *bucket = lb_flow_bucket_before(env, config, key);
-	uint64_t spilled = 0;
+	uint32_t way = bucket ? lb_reply_find_way(env, key, target_port_be, true) : LB_WAYS;
+	const uint64_t spilled = way < LB_WAYS ? 0 : lb_reply_unspill(env, key, target_port_be);
 
-#if LB_ENV_HAS_IPV6 && defined(__bpf__)
-#pragma unroll /* clang would enter the loop in its middle, which Linux 6.1 refuses */
-#endif
-	for (int i = 0; i < 2; i++) {
-		struct lb_flow *flow = lb_reply_flow(env, bucket, key, target_port_be, value, port);
-
-		if (flow)
-			return flow;
-		if (i || !(spilled = lb_reply_unspill(env, key, target_port_be)))
-			break;
+	if (spilled) {
 		bucket = lb_flow_bucket_of(env, config, key);
+		way = lb_reply_find_way(env, key, target_port_be, false);
+	}
+	if (bucket && way < LB_WAYS) {
+		way = (uint32_t)lb_bounded(way, LB_WAYS - 1);
+		if (lb_reply_is_at(env, lb_packet6(env), bucket, way, key, target_port_be, value, port))
+			return &bucket->way[way];
 	}
 	if (spilled)
 		*port = lb_flow_published(env, key, spilled);

@@ -53,6 +53,20 @@ _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "packed keys assume li
 #define lb_global_in_xdp4 lb_inline
 #endif
 
+/*
+ * Returns value, but the verifier then knows as little of it as of the other number. It would otherwise follow the code behind once
+ * for each value that it can tell apart.
+ */
+lb_inline uint64_t lb_unknown(uint64_t value, uint64_t other)
+{
+#ifdef __bpf__
+	__asm__("%0 ^= %1; %0 ^= %1" : "+&r"(value) : "r"(other));
+#else
+	(void)other;
+#endif
+	return value;
+}
+
 #define LB_BE16(x) ((uint16_t)((((x)&0xffU) << 8) | (((x) >> 8) & 0xffU)))
 #define LB_BE32(x) __builtin_bswap32(x)
 
