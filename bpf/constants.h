@@ -9,8 +9,7 @@
 
 /* The node has servers, and so the director's maps. */
 const volatile bool fl_directs = false;
-/* XDP: every published port is the director's, and the node has no peers. The mesh's decision would pass all frames to the
- * kernel, and is two thirds of the verifier's work. */
+/* XDP: no published port leads to a task. The mesh's decision is left to tc, which saves two thirds of the verifier's work. */
 const volatile bool fl_servers_only = false;
 /* tc puts fragments in order (reorder.h). */
 const volatile bool fl_reorders = false;

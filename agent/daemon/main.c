@@ -255,6 +255,7 @@ static int open_worker(struct program *program, struct error *error)
 				      .uplink_mode = uplink_mode,
 				      .self_test = true,
 				      .servers = s->no_containers,
+				      .servers_only = s->no_containers,
 				      .grows = s->no_containers,
 				      .grows_by_mesh = true,
 				      .defers_growth = true,

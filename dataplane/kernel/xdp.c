@@ -357,7 +357,7 @@ static bool follow_connections(struct dataplane *dp)
 	/* A node without ports is still a witness, and its digest depends on the down nodes' probes. */
 	if (!tables_usage(dp->tables).ports && !liveness_has_down_peer(&dp->liveness))
 		return false;
-	if (!dp->loader.constants.servers_only) /* else it has no tasks, and so no flows */
+	if (dp->loader.features & FOR_MESH) /* else it has no tasks, and so no flows */
 		sweep_follow(&dp->sweep, &dp->maps, LB_FAMILY_IPV4, loader_program(dp, FL_PROGRAM_SWEEP), now_ms);
 	if (dp->loader.features & FOR_IPV6)
 		sweep_follow(&dp->sweep6, &dp->maps, LB_FAMILY_IPV6, loader_program(dp, FL_PROGRAM_SWEEP6), now_ms);

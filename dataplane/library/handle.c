@@ -231,7 +231,8 @@ int library_attach(struct fairlead *lb, const struct mesh *mesh, struct error *e
 		return 0;
 	close_driver(lb);
 	lb->dp_options.servers = servers;
-	lb->dp_options.servers_only = mesh->node_count < 2 && has_only_servers(mesh);
+	lb->dp_options.servers_only = has_only_servers(mesh);
+	lb->dp_options.servers_alone = lb->dp_options.servers_only && mesh->node_count < 2;
 	err = lock_pins(lb, error) ?: lb->ops->open(&lb->dp_options, &dp, error);
 	if (err)
 		return err;

@@ -57,8 +57,7 @@ static int fill_slots(const struct node *node, const struct object *object, uint
 
 static int load_object(struct node *node, const struct side_plan *side, enum object_id id, uint32_t flows)
 {
-	const struct object_constants constants = {
-	    .directs = true, .servers_only = !side->is_cluster, .knows_tasks = side->is_cluster};
+	const struct object_constants constants = {.directs = true, .servers_only = true, .knows_tasks = side->is_cluster};
 	const uint32_t features = FOR_NODE | FOR_SERVERS | (id == OBJECT_director_tc6 ? FOR_IPV6 | FOR_SERVERS6 : 0);
 	const uint64_t programs = programs_of(side, id);
 	struct object *object = &node->objects[id];

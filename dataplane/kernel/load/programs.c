@@ -67,13 +67,28 @@ int programs_load(struct dataplane *dp, const struct dp_options *options, struct
 }
 
 /* The mesh of the daemon before is in force until the first apply. */
-static bool has_tasks_or_peers(const struct dataplane *dp)
+static bool has_backends_in_force(const struct dataplane *dp)
+{
+	const struct tables_usage usage = tables_usage(dp->tables);
+
+	return usage.tasks || usage.slots;
+}
+
+static bool has_peers_in_force(const struct dataplane *dp)
 {
 	struct lb_roster roster = {0};
 
 	if (dp->maps.here[XDP_MAP_BACKENDS])
 		memcpy(&roster, dp->maps.tables.backends, sizeof(roster));
-	return tables_usage(dp->tables).tasks || roster.count > 1;
+	return roster.count > 1;
+}
+
+/* A wrong guess costs the first apply a second load. */
+static bool expects_only_servers(const struct dataplane *dp, const struct dp_options *options)
+{
+	if (!dp->loader.constants.directs || dp->hooks.steer)
+		return false;
+	return dp->is_new ? options->servers_only : !has_backends_in_force(dp);
 }
 
 int programs_begin(struct dataplane *dp, const struct dp_options *options, struct error *error)
@@ -83,8 +98,8 @@ int programs_begin(struct dataplane *dp, const struct dp_options *options, struc
 	    FOR_NODE | (c->directs ? FOR_SERVERS : 0) | (c->knows_tasks ? FOR_TASKS : 0) | (dp->uplink.raw ? FOR_RAW_UPLINK : 0);
 	int err = 0;
 
-	c->servers_only = options->servers_only && c->directs && !dp->hooks.steer && !has_tasks_or_peers(dp);
-	features |= c->servers_only ? FOR_NO_MESH : FOR_MESH;
+	c->servers_only = expects_only_servers(dp, options);
+	features |= c->servers_only && options->servers_alone && !has_peers_in_force(dp) ? FOR_NO_MESH : FOR_MESH;
 	if (dp->is_new && !dp->hooks.single_thread)
 		loader_begin(dp, features);
 	else
@@ -92,25 +107,36 @@ int programs_begin(struct dataplane *dp, const struct dp_options *options, struc
 	return err ? load_error(error, err, dp->pin_dir) : 0;
 }
 
-static bool has_only_servers(const struct dp_mesh *mesh)
+static bool tc_needs_mesh(const struct dp_mesh *mesh)
 {
 	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
 		if (s->port_count && !s->server_count)
-			return false;
-	return !mesh->peer_count && !mesh->overlay;
+			return true;
+	return mesh->peer_count || mesh->overlay;
+}
+
+/* Until then XDP leaves the peers' probes and the refusals to tc. */
+static bool xdp_needs_mesh(const struct dp_mesh *mesh)
+{
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++)
+		if (s->port_count && s->backend_count)
+			return true;
+	return false;
 }
 
 int programs_fit(struct dataplane *dp, const struct dp_mesh *mesh, struct error *error)
 {
-	int err;
+	int err = 0;
 
 	dp->is_new = false;
-	if (!dp->loader.constants.servers_only || has_only_servers(mesh))
-		return 0;
-	loader_remove(dp, FOR_NO_MESH);
-	err = loader_add(dp, FOR_MESH);
+	if (!(dp->loader.features & FOR_MESH) && tc_needs_mesh(mesh)) {
+		loader_remove(dp, FOR_NO_MESH);
+		err = loader_add(dp, FOR_MESH);
+	}
 	if (err)
 		return load_error(error, err, dp->pin_dir);
+	if (!dp->loader.constants.servers_only || !xdp_needs_mesh(mesh))
+		return 0;
 	dp->loader.constants.servers_only = false;
 	if (dp->mode != XDP_ATTACH_NONE)
 		dp->attached = 0;

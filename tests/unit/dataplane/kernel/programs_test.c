@@ -91,6 +91,31 @@ static void test_tc(void **state)
 	wire_shell("tc qdisc del dev lan0 clsact");
 }
 
+static bool apply_replaces_xdp(void)
+{
+	const uint32_t before = xdp_on("up0");
+
+	apply();
+	return xdp_on("up0") != before;
+}
+
+static void test_xdp_gets_the_mesh_with_the_first_backend(void **state)
+{
+	struct dp_options o = options(DP_UPLINK_XDP);
+
+	(void)state;
+	o.servers = o.servers_only = true;
+	open_node(o, NULL);
+	services[0].backend_count = 0;
+	assert_false(apply_replaces_xdp());
+	services[0].backend_count = 1;
+	assert_true(apply_replaces_xdp());
+	assert_false(apply_replaces_xdp());
+	dataplane_xdp.close(dp);
+	open_node(o, NULL); /* the tables overrule the hint */
+	assert_false(apply_replaces_xdp());
+}
+
 static void test_xdp(void **state)
 {
 	(void)state;
@@ -472,6 +497,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(test_tc),
 	    TEST(test_xdp),
+	    TEST(test_xdp_gets_the_mesh_with_the_first_backend),
 	    TEST(test_other_uplinks),
 	    TEST(test_uplink_in_use),
 	    TEST(test_left_behind),
