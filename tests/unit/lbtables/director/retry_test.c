@@ -147,12 +147,21 @@ static void serve_with_backup(void)
 }
 
 /* Returns the number of the server that the SYN has reached. */
+/* The client must not learn of the refusal. Returns the server. */
 static uint32_t refuse(uint32_t n)
 {
 	const struct outcome syn = bed_request(bed, client(n), TCP_SYN);
+	const struct packet_spec spec = bed_spec(tuple_reverse(syn.tuple), TCP_RST | TCP_ACK);
+	struct packet reset;
+	uint8_t *tcp;
 
 	assert_true(bed_is_forwarded(&syn));
-	bed_reply(bed, &syn, TCP_RST | TCP_ACK);
+	packet_build(&reset, &spec);
+	tcp = packet_at(&reset, LB_AT_L4);
+	put32(tcp + 8, get32(tcp + 4) + 1); /* all built segments have the same sequence number */
+	l4_check_set(packet_at(&reset, LB_AT_IP), LB_TCP_MIN);
+	assert_int_equal(bed_send(bed, &reset, false).action, LB_DIRECT_TO_CLIENT);
+	assert_int_equal(tcp[LB_TCP_FLAGS], TCP_ACK);
 	return syn.server - BED_SERVER(0);
 }
 
@@ -185,6 +194,9 @@ static void ejected_server_is_the_last_resort_of_its_backup(void **state)
 	assert_int_equal(server_of(client(1), TCP_SYN), 1);
 }
 
+/* SYNs with the same address and number would count as one handshake behind a NAT router. */
+enum { NEXT_ADDRESS = 1000 };
+
 static void closed_server_gets_only_refused_clients(void **state)
 {
 	(void)state;
@@ -192,7 +204,7 @@ static void closed_server_gets_only_refused_clients(void **state)
 	servers[1].state = LB_SERVER_FAILED;
 	servers[2].state = LB_SERVER_CLOSED;
 	apply();
-	for (uint32_t n = 1; n <= 20; n++) {
+	for (uint32_t n = 1; n <= 20 * NEXT_ADDRESS; n += NEXT_ADDRESS) {
 		assert_int_equal(refuse(n), 3);
 		assert_int_equal(server_of(client(n), TCP_SYN), 2);
 		assert_int_equal(server_of(client(n), TCP_SYN), 2); /* from XDP to tc */
@@ -210,7 +222,7 @@ static void second_retry_gets_the_closed_server_that_has_not_refused(void **stat
 	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "111");
 	servers[1].state = servers[2].state = LB_SERVER_CLOSED;
 	apply();
-	for (uint32_t n = 1; n <= 20; n++) {
+	for (uint32_t n = 1; n <= 20 * NEXT_ADDRESS; n += NEXT_ADDRESS) {
 		uint32_t second;
 
 		assert_int_equal(refuse(n), 3);
