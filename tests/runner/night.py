@@ -97,7 +97,7 @@ LONGER = (
     "e2e/addresses_test.ApartTest",  # TranslatedTest
     "e2e/addresses_test.HalfTranslatedTest",
     "e2e/addresses_test.OwnAddressesTest.test_many_addresses",  # test_another_address_of_the_uplink
-    "e2e/announce6_test",  # announce_test, unit test election
+    "e2e/announce6_test",  # announce_test, failover_test.PairTest
     "e2e/apply_history_test",  # site_faults_test, apply_test
     "e2e/artifacts_test.BundlesTest",  # small_node_test, fresh/minimal-root
     "e2e/attached_test",  # run_test.Networks
@@ -143,7 +143,7 @@ LONGER = (
     "e2e/localhost_swarm_test",  # localhost_test, own_udp_test
     "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
     "e2e/failover_test.BadPeersTest",  # unit tests director_copies and sync_channel
-    "e2e/failover_local_test.*ContainersTest",  # ServersOnNodesTest
+    "e2e/failover_local_test.RoutedContainersTest",  # ContainersTest
     "e2e/failover_local_test.ServersOnNodesTest.test_connections_survive_each_*",  # test_successors_own_server_*
     "e2e/failover_local_test.VpnClientsTest",
     "e2e/failover_test.EcmpTest",  # PairTest, unit test director_failover
