@@ -35,6 +35,13 @@ class CommandsTest(Cluster, unittest.TestCase):
         self.assertEqual(self.node.output("ls /var/lib/fairlead | grep -c 'images\\|tasks' || nft list ruleset"), "0")
         self.assertIn("--no-containers", self.run_on(None, "image", "ls").stderr)
 
+    def test_remaining_routes_of_the_engine_need_no_images(self):
+        """`docker service create` asks for its image's digest. The lab's nodes resolve no registry."""
+        for method, path, body, status in (("GET", "/distribution/web:1/json", None, 500),
+                                           ("POST", "/auth", {"serveraddress": "127.0.0.1:1"}, 500),
+                                           ("GET", "/info", None, 200)):
+            self.assertEqual(self.node.engine.ask(method, path, body)[0], status, path)
+
     def test_every_key_comes_back(self):
         check = {"type": "http", "headers": {"A": "b, c=d"}, "status": ["200-299", 401]}
         mesh = {"timeouts": {"tcp": "1h"}, "floating": SOURCES[:1], "vips": ["10.77.0.1"], "sync_port": 4790, "services": [{

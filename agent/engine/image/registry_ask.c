@@ -256,6 +256,8 @@ static bool is_loaded(const struct local *local, const char *name,
 {
 	AUTO_JSON json_t *image = NULL;
 
+	if (!local->options.images) /* --no-containers */
+		return false;
 	return !strcmp(reference->domain, "docker.io") &&
 	       !image_store_inspect(local->options.images, name, &image, NULL) &&
 	       !json_array_size(json_object_get(image, "RepoDigests"));
