@@ -483,7 +483,8 @@ struct lb_pick {
 	uint16_t pool;
 	uint16_t first;   /* the scheduler's server, if that has no source port */
 	uint16_t after;   /* the scan skips all members up to this one */
-	uint16_t avoided; /* a retry's last server, or 0. The next three count only with one */
+	uint16_t avoided; /* a retry's last server, or 0. The next four count only with one */
+	uint16_t earlier; /* another server that has failed the handshake, or 0 */
 	uint16_t port_be; /* the published one */
 	uint32_t now;
 	uint8_t resort; /* enum lb_resort */

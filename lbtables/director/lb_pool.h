@@ -34,7 +34,7 @@ lb_inline bool lb_pool_admits(struct lb_env *env, struct lb_pick *pick, uint32_t
 	pick->passed |= state == LB_SERVER_ACTIVE || state == LB_SERVER_EJECTED;
 	if (!pick->avoided)
 		return state == LB_SERVER_EJECTED && pick->unlimited;
-	if (id == pick->avoided)
+	if (id == pick->avoided || id == pick->earlier)
 		return false;
 	if (state != LB_SERVER_ACTIVE && !(pick->resort & lb_pool_resort_of(state)))
 		return false;

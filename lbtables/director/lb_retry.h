@@ -119,10 +119,10 @@ lb_inline bool lb_retry_is_allowed(struct lb_env *env, uint64_t word, uint32_t h
 }
 
 /*
- * Looks for a server other than d->flow's, with these of enum lb_resort, and marks d->flow's as one that has just failed.
- * 1: there is one, and d->pick is ready for the scheduler.
+ * Looks for a server other than d->flow's and the earlier one, with these of enum lb_resort. It marks d->flow's as one that has
+ * just failed. 1: there is one, and d->pick is ready for the scheduler.
  */
-lb_cold int lb_retry_find_other(struct lb_env *env, struct lb_directed *d, uint32_t resorts)
+lb_cold int lb_retry_find(struct lb_env *env, struct lb_directed *d, uint32_t resorts, uint32_t earlier)
 {
 	const struct lb_server *server =
 	    env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server *)0;
@@ -133,6 +133,7 @@ lb_cold int lb_retry_find_other(struct lb_env *env, struct lb_directed *d, uint3
 	d->pick = (struct lb_pick){.pool = server->pool,
 				   .scheduler = LB_POOL_TURN,
 				   .avoided = (uint16_t)lb_conn_server(d->flow.conn.word),
+				   .earlier = (uint16_t)earlier,
 				   .port_be = (uint16_t)lb_retry_port_be(&d->flow.conn),
 				   .now = d->now};
 	lb_failure_note(lb_env_state(env), d->pick.avoided, d->pick.port_be, d->now);
@@ -154,6 +155,17 @@ lb_inline bool lb_history_has_moved(uint32_t history, uint64_t word)
 	const uint32_t first = history & LB_HISTORY_FIRST_SERVER;
 
 	return first && first != lb_conn_server(word);
+}
+
+lb_inline bool lb_retry_find_other(struct lb_env *env, struct lb_directed *d, uint32_t resorts)
+{
+	return lb_retry_find(env, d, resorts, 0);
+}
+
+/* For a handshake that has failed twice, and may have only this retry left: a server with no sign of a fault, even a backup. */
+lb_inline bool lb_retry_find_healthy(struct lb_env *env, struct lb_directed *d, uint32_t history)
+{
+	return lb_retry_find(env, d, LB_RESORT_STANDBY, history & LB_HISTORY_FIRST_SERVER);
 }
 
 /*
@@ -251,9 +263,27 @@ lb_inline int lb_retry_refused(struct lb_env *env, struct lb_directed *d, uint32
 {
 	if (lb_conn_idle(d->flow.conn.word, d->now) >= LB_TICKS_REFUSED || !lb_retry_is_allowed(env, d->flow.conn.word, history))
 		return LB_RETRY_LEAVES;
-	if (lb_history_has_moved(history, d->flow.conn.word) && lb_retry_find_other(env, d, LB_RESORT_UNTRIED))
-		return LB_RETRY_MOVES;
+	if (lb_history_has_moved(history, d->flow.conn.word)) {
+		if (lb_retry_find_healthy(env, d, history) || lb_retry_find_other(env, d, LB_RESORT_UNTRIED))
+			return LB_RETRY_MOVES;
+	}
 	return lb_retry_find_other(env, d, LB_RESORT_ALL) ? LB_RETRY_MOVES : LB_RETRY_LEAVES;
+}
+
+/* For the SYN after a silence, if the handshake has a retry left. leaves: its server takes no new handshakes. */
+lb_inline int lb_retry_ignored(struct lb_env *env, struct lb_directed *d, uint32_t history, bool leaves)
+{
+	/* A second SYN in the tick of the first leaves no trace, so the time counts too. */
+	const bool has_lost_two_syns = !(d->flow.conn.word & LB_CONN_AWAITED) || lb_conn_idle(d->flow.conn.word, d->now) > 1;
+
+	if ((has_lost_two_syns || lb_history_has_moved(history, d->flow.conn.word)) && lb_retry_find_healthy(env, d, history))
+		return LB_RETRY_MOVES;
+	if (leaves)
+		return LB_RETRY_MOVES;
+	if (!has_lost_two_syns) /* one is no reason for an ejected server or a backup */
+		return lb_retry_find_other(env, d, LB_RESORT_FAILED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
+	/* A closed server would refuse a client that an overloaded one only keeps waiting. */
+	return lb_retry_find_other(env, d, LB_RESORT_ALL & ~LB_RESORT_CLOSED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
 }
 
 /*
@@ -281,7 +311,8 @@ lb_cold int lb_retry_judge(struct lb_env *env, struct lb_directed *d)
 {
 	const struct lb_server *server =
 	    env && d ? lb_env_server(env, lb_conn_server(d->flow.conn.word)) : (const struct lb_server *)0;
-	bool is_repeated;
+	bool is_repeated, leaves;
+	uint32_t now;
 
 	if (!env || !d || !server)
 		return LB_RETRY_LEAVES;
@@ -290,21 +321,16 @@ lb_cold int lb_retry_judge(struct lb_env *env, struct lb_directed *d)
 		return lb_retry_refused(env, d, d->history);
 	if (d->history & LB_HISTORY_HAS_DATA)
 		return LB_RETRY_STAYS;
+	now = d->now;
 	is_repeated = lb_retry_is_repeated(env, d);
-	if (lb_retry_leaves(d, LB_ONCE(server->state), d->history)) {
-		const bool is_ignored =
-		    !(d->flow.conn.word & LB_CONN_ANSWERED) && lb_retry_is_allowed(env, d->flow.conn.word, d->history);
-
-		return is_ignored ? LB_RETRY_MOVES : LB_RETRY_LEAVES;
-	}
-	if (!is_repeated || (d->flow.conn.word & (LB_CONN_ANSWERED | LB_CONN_RESET)))
+	leaves = lb_retry_leaves(d, LB_ONCE(server->state), d->history);
+	if (leaves) /* the new flow is this tick's, or tc could take the same frame for another retry */
+		d->now = now;
+	if ((d->flow.conn.word & LB_CONN_ANSWERED) || !lb_retry_is_allowed(env, d->flow.conn.word, d->history))
+		return leaves ? LB_RETRY_LEAVES : LB_RETRY_STAYS;
+	if (!leaves && (!is_repeated || (d->flow.conn.word & LB_CONN_RESET)))
 		return LB_RETRY_STAYS;
-	if (!lb_retry_is_allowed(env, d->flow.conn.word, d->history))
-		return LB_RETRY_STAYS;
-	if (d->flow.conn.word & LB_CONN_AWAITED) /* one lost SYN is no reason for an ejected server or a backup */
-		return lb_retry_find_other(env, d, LB_RESORT_FAILED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
-	/* A closed server would refuse a client that an overloaded one only keeps waiting. */
-	return lb_retry_find_other(env, d, LB_RESORT_ALL & ~LB_RESORT_CLOSED) ? LB_RETRY_MOVES : LB_RETRY_STAYS;
+	return lb_retry_ignored(env, d, d->history, leaves);
 }
 
 /* After LB_RETRY_MOVES, once this CPU has removed the client's entry. */

@@ -15,7 +15,8 @@ struct world {
 	enum health health[SERVERS_MAX];
 	uint32_t bound[CLIENTS]; /* one more than the server's index; 0: none */
 	uint16_t masked_port;
-	bool ejects; /* the daemon runs */
+	bool ejects;     /* the daemon runs */
+	bool has_backup; /* the last server, which stays well */
 };
 
 struct handshake {
@@ -194,7 +195,7 @@ static void maybe_restart_next(struct world *w, const struct handshake *h, uint3
 
 	if (h->syns > 1 || !has_paused || count_failing(w) != 1 || retries_of(w) < LB_RETRIES_DEFAULT)
 		return;
-	if (w->service.balancing.affinity_s || below(w, 3))
+	if (w->service.balancing.affinity_s || w->has_backup || below(w, 3))
 		return;
 	w->health[failed] = WELL;
 	w->health[(failed + 1) % w->service.server_count] = REFUSES;
@@ -214,6 +215,8 @@ static void judge(struct world *w, const struct handshake *h, enum result result
 		BED_CHECK(result == CONNECTED && h->syns == 1);
 	if (count_failing(w) == 1 && has_retries && !is_held)
 		BED_CHECK(result == CONNECTED && w->bed->env.now_ns - h->began_ns <= (uint64_t)LONGEST_WAIT_MS * MS);
+	if (w->has_backup && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->service.server_count <= 3)
+		BED_CHECK(result == CONNECTED && h->syns <= 4);
 	w->figures->connected += result == CONNECTED;
 	w->figures->moved += result == CONNECTED && h->syns > 1;
 	w->figures->refused += result == REFUSED;
@@ -275,6 +278,8 @@ static void change_health(struct world *w)
 		else
 			w->health[i] = i == one ? (enum health)below(w, HEALTHS) : WELL;
 	}
+	if (w->has_backup)
+		w->health[w->service.server_count - 1] = WELL;
 }
 
 static void renew_service(struct world *w)
@@ -295,6 +300,8 @@ static void renew_service(struct world *w)
 	}
 	for (uint32_t i = 0; i < w->service.server_count; i++)
 		w->servers[i] = bed_server(i, forwards[below(w, sizeof(forwards))], (uint16_t)(1 + below(w, 3)));
+	w->has_backup = !w->service.balancing.affinity_s && !below(w, 3);
+	w->servers[w->service.server_count - 1].backup = w->has_backup;
 	memset(w->bound, 0, sizeof(w->bound));
 	w->ejects = below(w, 3);
 	apply(w);

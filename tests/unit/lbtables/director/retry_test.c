@@ -179,7 +179,7 @@ static void backup_is_the_last_resort(void **state)
 	apply();
 	for (uint32_t syns = 1; syns <= 3; syns++) {
 		assert_int_equal(server_of(client(2), TCP_SYN), syns < 3 ? 2 : 3);
-		pass(2);
+		bed->env.now_ns += 1 << LB_TICK_SHIFT; /* a second, and always into the next tick */
 	}
 }
 
