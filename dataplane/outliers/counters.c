@@ -84,7 +84,7 @@ uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view)
 	for (uint32_t i = 0; i < LB_PROBE_PORTS; i++) {
 		const uint16_t port = (uint16_t)(LB_PROBE_PORT_FIRST + (first + i) % LB_PROBE_PORTS);
 
-		if (!dp_view_has_tcp_port(view, port, ipv6))
+		if (!dp_view_has_tcp_port(view, w->source.announced, port))
 			return port;
 	}
 	return 0;

@@ -219,6 +219,14 @@ class StaticTest(FailingServers, unittest.TestCase):
                 self.restart_all()
         self.judge(arrivals)
 
+    def test_backup_serves_while_both_primaries_are_silent(self):
+        primary, backup = self.mesh["services"][0]["backends"]
+        with self.changed(backends=[primary, primary | {"port": 81}, backup | {"backup": True}], check={"type": "none"}):
+            with self.filtered(self.one, "meta l4proto tcp drop"), Arrivals(self.client, self.address, self.port, RATE) as arrivals:
+                now = time.monotonic()
+                wait_for(lambda: arrivals.served_since(now + 1) == {"two"}, WAIT_S, "the backup serves")
+        self.judge(arrivals)
+
     def test_servers_that_refuse_are_ejected_down_to_the_last(self):
         backends = self.mesh["services"][0]["backends"]
         closed = [backends[0] | {"port": port} for port in (81, 82)]
@@ -323,6 +331,12 @@ class ClusterTest(FailingServers, unittest.TestCase):
 
     def test_server_admits_the_nodes_but_not_the_source(self):
         match = f"{'ip6' if ':' in self.address else 'ip'} saddr {self.address}"
+        # The probes leave from ports 755 to 829. Only the last one is free at the source.
+        ranges = [{"name": name, "addresses": [address], "announce": "arp", "ports": [{"published": ports}], "check": {"type": "none"},
+                   "backends": [{"address": self.family(self.two.ip)}]}
+                  for name, address, ports in (("here", self.address, "700-828"), ("there", self.family("10.99.0.209"), "700-900"))]
+        self.addCleanup(self.node.reload, self.example(1))
+        self.node.reload({"services": [*self.example(1)["services"], *ranges]})
         with self.clients() as arrivals, self.filtered(self.one, f"{match} meta l4proto tcp drop"):
             self.wait_out("ejected")
             ejected = time.monotonic()

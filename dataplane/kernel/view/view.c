@@ -71,14 +71,36 @@ int dp_view_open_backends(const char *pin_dir, const char *run_dir, struct dp_vi
 	return open_view(pin_dir, run_dir, XDP_MAPS_BACKENDS, view, error);
 }
 
-bool dp_view_has_tcp_port(const struct dp_view *view, uint16_t port, bool ipv6)
+/* index: of an address's row in a port's list (lb_frontend.h). */
+static bool row_covers(const struct dp_view *view, uint32_t index, struct ip_address address)
+{
+	struct lb_address6 listed;
+	struct in6_addr address6;
+	struct lb_access row;
+
+	if (bpf_map_lookup_elem(view->maps.fd[XDP_MAP_ACCESS], &index, &row) || !row.key)
+		return true;
+	if (!ip_address_is6(address))
+		return ip_address_equals(address, ip_address_of4((struct in_addr){htonl(row.key)}));
+	if (bpf_map_lookup_elem(view->maps.fd[XDP_MAP_ADDRESSES6], &(uint32_t){lb_handle_id(htonl(row.key))}, &listed))
+		return true;
+	memcpy(&address6, &listed.addr, sizeof(address6));
+	return ip_address_equals(address, ip_address_of6(address6));
+}
+
+bool dp_view_has_tcp_port(const struct dp_view *view, struct ip_address address, uint16_t port)
 {
 	const uint32_t index = lb_port_index(htons(port), false);
-	uint64_t entry;
+	union lb_port_word entry;
 
-	if (bpf_map_lookup_elem(view->maps.fd[ipv6 ? XDP_MAP_PORTS6 : XDP_MAP_PORTS], &index, &entry))
+	if (bpf_map_lookup_elem(view->maps.fd[ip_address_is6(address) ? XDP_MAP_PORTS6 : XDP_MAP_PORTS], &index, &entry))
 		return false;
-	return entry != 0;
+	if (!lb_port_is_list(entry.word))
+		return entry.word != 0;
+	for (uint32_t i = 1; i <= entry.list.count; i++)
+		if (row_covers(view, entry.list.unit * (uint32_t)LB_ACCESS_UNIT + i, address))
+			return true;
+	return false;
 }
 
 int dp_view_reach(struct dp_view *view, enum lb_part part, uint32_t count)
