@@ -18,6 +18,7 @@
 #include "dataplane/kernel/load/sizes.h"
 #include "tests/unit/bpf/bpf_node.h"
 #include "tests/unit/bpf/director_state.h"
+#include "tests/unit/bpf/fake_clock.h"
 #include "tests/unit/dataplane/user/user_side.h"
 #include "tests/unit/lbtables/director/families.h"
 #include "tests/unit/lbtables/director/history.h"
@@ -144,26 +145,6 @@ static const char *compare_in_process(const struct outcome *o, struct packet *wa
 														  : NULL;
 }
 
-/*
- * The ticks in which an open connection's request also writes the reply's entry differ between the history's clock and the
- * kernel's. So either side may have left that entry's time as it was. leases_test.c bounds the lag.
- */
-static bool is_same_state(struct state *got, const struct state *want, const struct state *before, const struct outcome *o)
-{
-	const uint32_t open = LB_CONN_LIVE | LB_CONN_REPLY | LB_CONN_ESTABLISHED;
-
-	for (uint32_t i = 0; o->action != LB_DIRECT_TO_CLIENT && i < GROUPS * LB_CONN_WAYS; i++) {
-		const uint64_t old = before->conns[i].word, wanted = want->conns[i].word;
-		uint64_t *word = &got->conns[i].word;
-
-		if ((old & (open | LB_CONN_KIND | LB_CONN_CLOSING)) != open || (uint32_t)(*word ^ wanted))
-			continue;
-		if (*word == old || wanted == old)
-			*word = wanted;
-	}
-	return !memcmp(got, want, sizeof(*got));
-}
-
 static void run_in_process(const struct lb_env *env, struct state *before, const struct state *after, const struct packet *in,
 			   const struct outcome *o, struct packet *want)
 {
@@ -172,24 +153,15 @@ static void run_in_process(const struct lb_env *env, struct state *before, const
 	struct lb_config config = *tables.config;
 	struct fairlead_frame frame;
 	const char *problem;
-	uint64_t quarter;
-	uint32_t ticks;
-	struct packet p;
+	struct packet p = *in;
 
 	config.uplink_ifindex = node.uplink;
 	tables.config = &config;
 	tables.director = maps.tables.director;
-	do {
-		quarter = await_quarter(env);
-		ticks = (uint32_t)(quarter / 4) - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
-		transfer(before, &maps.tables.director, true);
-		shift(&maps.tables.director, ticks);
-		p = *in;
-		frame = user_side_run(&tables, 0, &p);
-	} while (quarter != kernel_quarter(NULL));
-	shift(&maps.tables.director, 0 - ticks);
+	transfer(before, &maps.tables.director, true);
+	frame = user_side_run(&tables, 0, &p);
 	transfer(&got, &maps.tables.director, false);
-	problem = is_same_state(&got, after, before, o) ? compare_in_process(o, want, &frame) : "the tables";
+	problem = memcmp(&got, after, sizeof(got)) ? "the tables" : compare_in_process(o, want, &frame);
 	if (!problem)
 		return;
 	fprintf(stderr, "frame %u, in process: %s. Action %d, reason %u; verdict %u, reason %u\n", frames, problem, o->action,
@@ -205,46 +177,38 @@ static struct outcome run_on_host(struct lb_env *env, struct packet *p, bool fro
 	return (env->tables->director.ipv6.pools ? families_direct : bed_direct)(env, p, from_node);
 }
 
-/* The comparison runs at the kernel's time. It leaves no trace, or a seed's history would differ from run to run. */
+/* It leaves no trace in the history. */
 static void compare(const struct lb_env *history, const struct packet *frame, bool from_node)
 {
 	static struct state before, want, got;
-	static struct lb_env aligned;
+	static struct lb_env copy;
 	const struct lb_director_tables *host = &history->tables->director;
 	const struct packet in = *frame;
 	struct packet by_host = in, *p = &by_host;
-	struct lb_env *env = &aligned;
+	struct lb_env *env = &copy;
 	struct outcome o;
 
-	aligned = *history;
-	align(env);
+	copy = *history;
+	fake_clock_set(env->now_ns);
 	BED_CHECK(host->director->next_server < SERVERS);
 	publish(env->tables);
 	transfer(&before, host, false);
 	o = run_on_host(env, p, from_node);
 	transfer(&want, host, false);
 	for (enum path path = from_node ? PATH_EGRESS : PATH_XDP; path <= (from_node ? PATH_EGRESS : PATH_TC); path++) {
-		uint64_t quarter, count;
+		const uint64_t count = counted(&o);
 		const char *problem;
 		struct bpf_run out;
-		uint32_t ticks;
 		bool xdp;
 
-		do {
-			quarter = await_quarter(env);
-			ticks = (uint32_t)(quarter / 4) - (uint32_t)(env->now_ns >> LB_TICK_SHIFT);
-			transfer(&before, &maps.tables.director, true);
-			shift(&maps.tables.director, ticks);
-			count = counted(&o);
-			xdp = run(path, &in, &out);
-		} while (quarter != kernel_quarter(NULL));
-		shift(&maps.tables.director, 0 - ticks);
+		transfer(&before, &maps.tables.director, true);
+		xdp = run(path, &in, &out);
 		transfer(&got, &maps.tables.director, false);
 		problem = compare_frames(&o, p, &out, xdp, path);
 		if (!problem && counted(&o) - count != (o.reason >= LB_REASON_DIRECTOR_FIRST))
 			problem = "the counter";
 		/* tc's second decision on a frame that XDP has passed need not be idle, but changes no bytes. */
-		if (!problem && (xdp || path != PATH_XDP) && !is_same_state(&got, &want, &before, &o))
+		if (!problem && (xdp || path != PATH_XDP) && memcmp(&got, &want, sizeof(got)))
 			problem = "the tables";
 		if (problem) {
 			fprintf(stderr, "frame %u, path %u: %s. Action %d, reason %u, returned %d\n", frames, path, problem,
@@ -322,21 +286,19 @@ static void compare_path_mtu(struct lb_env *env, const struct outcome *o, const 
 	transfer(&kept, &env->tables->director, true);
 }
 
-/* XDP keeps a reply's route, but must follow the kernel without being told. Each tick's first reply takes the slow path. */
-static void follow_next_hop(const struct packet *reply)
+/* XDP keeps a reply's route for a jiffy. Then it must follow the kernel without being told. */
+static void follow_next_hop(const struct packet *reply, uint64_t now_ns)
 {
 	static const char *const commands[] = {"ip neighbour replace 192.0.2.1 lladdr 02:00:00:00:00:fd dev up0 nud permanent",
 					       "ip neighbour replace 192.0.2.1 lladdr 02:00:00:00:00:fe dev up0 nud permanent"};
 	struct bpf_run out;
 
 	for (uint32_t i = 0; i < 4; i++) {
-		uint32_t in_a_row = 0;
-
 		BED_CHECK(shell(commands[i % 2]));
-		for (uint32_t tries = 0; in_a_row < 3; tries++, usleep(1000)) {
-			BED_CHECK(tries < 5000 && run(PATH_XDP, reply, &out));
-			in_a_row = out.bytes[5] == 0xfd + i % 2 ? in_a_row + 1 : 0;
-		}
+		now_ns += FAKE_CLOCK_JIFFY_NS;
+		fake_clock_set(now_ns);
+		for (uint32_t replies = 0; replies < 3; replies++)
+			BED_CHECK(run(PATH_XDP, reply, &out) && out.bytes[5] == 0xfd + i % 2);
 	}
 	followed++;
 }
@@ -371,10 +333,8 @@ static struct outcome tap(struct lb_env *env, struct packet *p, bool from_node)
 	if (o.action == LB_DIRECT_TO_SERVER && o.forward >= LB_FORWARD_IPIP && !bed_below(&seed, 16))
 		compare_path_mtu(env, &o, p);
 	if (o.action == LB_DIRECT_TO_CLIENT && !from_node && !followed && *packet_at(p, 14 + 9) == LB_PROTO_UDP &&
-	    !(get16(packet_at(p, 14 + 6)) & (FRAG_MF | 0x1fff))) {
-		shift(&maps.tables.director, (uint32_t)(kernel_quarter(NULL) / 4) - (uint32_t)(env->now_ns >> LB_TICK_SHIFT));
-		follow_next_hop(&in);
-	}
+	    !(get16(packet_at(p, 14 + 6)) & (FRAG_MF | 0x1fff)))
+		follow_next_hop(&in, env->now_ns);
 	return o;
 }
 
@@ -518,7 +478,9 @@ int main(void)
 
 	seed = bed_seed();
 	node.prepare = switch_on;
-	err = bpf_node_namespace() ? bpf_node_load(&node) : -EPERM;
+	err = bpf_node_namespace() ? fake_clock_install() : -EPERM;
+	if (!err)
+		err = bpf_node_load(&node);
 	if (err == -EPERM)
 		return SKIPPED;
 	BED_CHECK(!err && !xdp_maps_adopt(&maps, node.xdp->obj, FOR_SERVERS) && maps.tables.director.groups == GROUPS);
