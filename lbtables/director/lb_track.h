@@ -266,6 +266,8 @@ lb_cold int lb_track_retry(struct lb_env *env, struct lb_directed *d)
 
 	if (!env || !d || !server)
 		return LB_DIRECT_DROP;
+	if (LB_ENV_PAUSED(env)) /* if lb_open held it, it would come back as a first SYN */
+		return lb_direct_drop(d, LB_REASON_FLOW_HELD);
 	retry = lb_retry_judge(env, d);
 	if (retry == LB_RETRY_STAYS)
 		return LB_DIRECT_TRACK;

@@ -222,10 +222,11 @@ class StaticTest(FailingServers, unittest.TestCase):
     def test_backup_serves_while_both_primaries_are_silent(self):
         primary, backup = self.mesh["services"][0]["backends"]
         with self.changed(backends=[primary, primary | {"port": 81}, backup | {"backup": True}], check={"type": "none"}):
-            with self.filtered(self.one, "meta l4proto tcp drop"), Arrivals(self.client, self.address, self.port, RATE) as arrivals:
-                now = time.monotonic()
-                wait_for(lambda: arrivals.served_since(now + 1) == {"two"}, WAIT_S, "the backup serves")
+            arrivals = Arrivals(self.client, self.address, self.port, RATE, count=3 * RATE)
+            with self.filtered(self.one, "meta l4proto tcp drop"), arrivals:
+                pass
         self.judge(arrivals)
+        self.assertEqual({each.result for each in arrivals.all}, {"two"})
 
     def test_servers_that_refuse_are_ejected_down_to_the_last(self):
         backends = self.mesh["services"][0]["backends"]

@@ -124,6 +124,14 @@ static void check_affinity(struct world *w, const struct handshake *h, uint32_t 
 	*bound = index + 1;
 }
 
+/* The daemon holds a SYN while the table grows, and sends it again. A tap's programs are not paused, so they do not see this. */
+static void meet_growth(struct world *w, struct packet syn)
+{
+	w->bed->env.is_paused = true;
+	bed_direct(&w->bed->env, &syn, false);
+	w->bed->env.is_paused = false;
+}
+
 static enum result send_syn(struct world *w, struct handshake *h, struct outcome *request)
 {
 	const uint16_t payload = h->has_data && !h->syns ? 10 : 0;
@@ -131,6 +139,8 @@ static enum result send_syn(struct world *w, struct handshake *h, struct outcome
 
 	h->syns++;
 	build(&p, h->tuple, TCP_SYN, h->first, 0, payload);
+	if (!below(w, 8))
+		meet_growth(w, p);
 	*request = send_frame(w, &p, false);
 	BED_CHECK(bed_is_forwarded(request));
 	BED_CHECK(!h->reader || h->reader == index_of(request) + 1);
