@@ -162,9 +162,11 @@ static bool follow_stand_ins(struct outliers *o)
 	return changed;
 }
 
-/* May w be ejected after so many others, beyond the limit of half? */
-static bool is_dispensable(struct outliers *o, const struct watched *w, size_t held)
+/* May w be ejected after so many others, beyond the limit of half? failing: the service's count, with w. */
+static bool is_dispensable(struct outliers *o, const struct watched *w, size_t held, size_t failing)
 {
+	if (w->policy.is_default && failing < w->serving) /* retries would bring its clients to the healthy ones anyway */
+		return true;
 	if (!outlier_bears_no_load(&w->rule, w->policy))
 		return false;
 	return held + 1 < w->serving || seek_stand_in(o, w->row.service);
@@ -184,7 +186,7 @@ static bool grant_service(struct outliers *o, struct outlier_claim *claims, size
 	changed = shared && rounds_work(&o->rounds, shared, quotas, count, !o->awaits_apply, (int64_t)dp_now_ms());
 	for (size_t i = 0; i < count; i++) {
 		struct watched *w = claims[i].backend;
-		const bool fits = held < room || is_dispensable(o, w, held);
+		const bool fits = held < room || is_dispensable(o, w, held, count);
 
 		if (!shared || quotas[i]->stage == OUTLIER_HELD)
 			quotas[i]->stage = fits ? OUTLIER_HELD : OUTLIER_DENIED;
@@ -242,6 +244,8 @@ static const char *why_not_ejected(const struct outliers *o, const struct watche
 		return "asking the leader to eject it";
 	if (outlier_bears_no_load(&w->rule, w->policy))
 		return "not ejected, because it is the last one";
+	if (w->policy.is_default)
+		return "not ejected, because all others fail too";
 	return "not ejected, because at most half of the service may be";
 }
 

@@ -92,7 +92,7 @@ struct outlier_claim {
  * `serving` backends, among which the claimants count. */
 size_t outlier_grant(struct outlier_claim *claims, size_t count, size_t serving);
 
-/* May it be ejected beyond that half, unless it is the last one? Silence may come from overload, which ejections would worsen. */
+/* If all fail, may it be ejected beyond that half? Silence may come from overload, which ejections would worsen. */
 static inline bool outlier_bears_no_load(const struct outlier *o, struct outlier_policy policy)
 {
 	return policy.is_default && o->cause == OUTLIER_REFUSES;

@@ -186,6 +186,11 @@ class StaticTest(FailingServers, unittest.TestCase):
         finally:
             self.node.reload(self.mesh, WAIT_S)
 
+    def wait_ejected(self, count, of):
+        def states():
+            return sorted(row["state"] for row in json.loads(self.node.fairlead("backends", "--json")) if row["state"] != "removed")
+        wait_for(lambda: states() == ["active"] * (of - count) + ["ejected"] * count, WAIT_S, f"{count} of {of} servers are ejected")
+
     def test_firewall_rejects(self):
         with self.clients() as arrivals, self.filtered(self.one, f"tcp dport {HTTP} tcp flags syn reject"):
             self.wait_out("ejected", "failed")
@@ -221,12 +226,25 @@ class StaticTest(FailingServers, unittest.TestCase):
 
     def test_backup_serves_while_both_primaries_are_silent(self):
         primary, backup = self.mesh["services"][0]["backends"]
-        with self.changed(backends=[primary, primary | {"port": 81}, backup | {"backup": True}], check={"type": "none"}):
-            arrivals = Arrivals(self.client, self.address, self.port, RATE, count=3 * RATE)
-            with self.filtered(self.one, "meta l4proto tcp drop"), arrivals:
-                pass
-        self.judge(arrivals)
-        self.assertEqual({each.result for each in arrivals.all}, {"two"})
+        backends = [primary, primary | {"port": 81}, backup | {"backup": True}]
+        for keys in ({"eject": "off"}, {}, {"affinity": "10m"}):
+            with self.subTest(keys), self.changed(backends=backends, check={"type": "none"}, **keys):
+                arrivals = Arrivals(self.client, self.address, self.port, RATE, count=3 * RATE)
+                with self.filtered(self.one, "meta l4proto tcp drop"), arrivals:
+                    if "eject" not in keys:
+                        self.wait_ejected(2, of=3)
+                self.judge(arrivals)
+                self.assertEqual({each.result for each in arrivals.all}, {"two"})
+
+    def test_half_stay_if_all_servers_are_silent(self):
+        backends = self.mesh["services"][0]["backends"]
+        closed = [backends[0] | {"port": port} for port in (81, 82)]
+        with self.changed(backends=[*backends, *closed], check={"type": "none"}), self.filtered(self.one, "meta l4proto tcp drop"):
+            with Arrivals(self.client, self.address, self.port, 100):
+                self.wait_ejected(3, of=4)
+                with self.filtered(self.two, "meta l4proto tcp drop"):
+                    self.wait_ejected(2, of=4)
+                self.wait_ejected(3, of=4)
 
     def test_servers_that_refuse_are_ejected_down_to_the_last(self):
         backends = self.mesh["services"][0]["backends"]
@@ -234,8 +252,7 @@ class StaticTest(FailingServers, unittest.TestCase):
         with self.changed(backends=[*backends, *closed], check={"type": "none"}), Arrivals(self.client, self.address, self.port, RATE):
             for server in self.farm.servers:
                 server.programs.kill()
-            wait_for(lambda: sorted(row["state"] for row in json.loads(self.node.fairlead("backends", "--json")) if row["state"] != "removed")
-                     == ["active", *["ejected"] * 3], WAIT_S, "one server is left")
+            self.wait_ejected(3, of=4)
 
     def test_no_retry_goes_to_a_server_that_fails_a_stricter_check(self):
         first, second = self.mesh["services"][0]["backends"]
