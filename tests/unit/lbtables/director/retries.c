@@ -214,6 +214,7 @@ static void maybe_restart_next(struct world *w, const struct handshake *h, uint3
 static void judge(struct world *w, const struct handshake *h, enum result result)
 {
 	const bool is_held = h->reader || (w->service.balancing.affinity_s && !w->ejects);
+	const bool is_in_time = w->bed->env.now_ns - h->began_ns <= (uint64_t)LONGEST_WAIT_MS * MS;
 	const bool has_retries = retries_of(w);
 	const uint32_t further_syns = (w->service.balancing.affinity_s != 0) + (h->is_masked ? 1U + h->has_data : 0);
 
@@ -224,9 +225,11 @@ static void judge(struct world *w, const struct handshake *h, enum result result
 	if (!count_failing(w))
 		BED_CHECK(result == CONNECTED && h->syns == 1);
 	if (count_failing(w) == 1 && has_retries && !is_held)
-		BED_CHECK(result == CONNECTED && w->bed->env.now_ns - h->began_ns <= (uint64_t)LONGEST_WAIT_MS * MS);
-	if (w->has_backup && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->service.server_count <= 3)
-		BED_CHECK(result == CONNECTED && h->syns <= 4);
+		BED_CHECK(result == CONNECTED && is_in_time);
+	if (w->has_backup && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->service.server_count <= 3) {
+		BED_CHECK(result == CONNECTED && h->syns <= 4); /* a SYN in the tick of the one before is no retry */
+		BED_CHECK(is_in_time || !w->ejects);
+	}
 	w->figures->connected += result == CONNECTED;
 	w->figures->moved += result == CONNECTED && h->syns > 1;
 	w->figures->refused += result == REFUSED;

@@ -146,8 +146,7 @@ static void serve_with_backup(void)
 	apply();
 }
 
-/* Returns the number of the server that the SYN has reached. */
-/* The client must not learn of the refusal. Returns the server. */
+/* The client must not learn of the refusal. Returns the number of the server that the SYN has reached. */
 static uint32_t refuse(uint32_t n)
 {
 	const struct outcome syn = bed_request(bed, client(n), TCP_SYN);
