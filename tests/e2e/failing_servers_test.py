@@ -236,6 +236,14 @@ class StaticTest(FailingServers, unittest.TestCase):
                 self.judge(arrivals)
                 self.assertEqual({each.result for each in arrivals.all}, {"two"})
 
+    def test_half_stay_if_the_healthy_server_may_be_full(self):
+        first, second = self.mesh["services"][0]["backends"]
+        since = self.node.daemon.log_path.stat().st_size
+        with self.changed(backends=[first, first | {"port": 81}, second | {"max_connections": 1000}], check={"type": "none"}):
+            with self.filtered(self.one, "meta l4proto tcp drop"), Arrivals(self.client, self.address, self.port, 100):
+                wait_for(lambda: "at most half" in self.node.daemon.log(since), WAIT_S, "both silent servers have failed")
+                self.wait_ejected(1, of=3)
+
     def test_half_stay_if_all_servers_are_silent(self):
         backends = self.mesh["services"][0]["backends"]
         closed = [backends[0] | {"port": port} for port in (81, 82)]
