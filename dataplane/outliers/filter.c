@@ -54,14 +54,6 @@ static bool has_closed(const struct dp_service *s)
 	return false;
 }
 
-static bool has_limits(const struct dp_service *s)
-{
-	for (uint32_t i = 0; i < s->server_count; i++)
-		if (s->servers[i].max_connections)
-			return true;
-	return s->balancing.max_connections != 0;
-}
-
 static bool ejects_by_default(const struct dp_service *s, uint32_t serving)
 {
 	if (s->balancing.eject_after || s->balancing.eject_s == BALANCING_EJECT_OFF)
@@ -88,7 +80,6 @@ static void add_server(struct outliers *outliers, const struct dp_mesh *mesh, co
 		target.policy = (struct outlier_policy){.after = OUTLIER_DEFAULT_AFTER,
 							.base_ms = OUTLIER_DEFAULT_PAUSE_MS,
 							.is_default = true,
-							.has_limits = target.policy.has_limits,
 							.doubts_probes = server->forward != LB_FORWARD_FULLNAT};
 	}
 	if (target.policy.after) /* else it is never probed */
@@ -101,7 +92,6 @@ static void add_backends(struct outliers *outliers, const struct dp_mesh *mesh, 
 {
 	const uint32_t tier = last_tier(s);
 
-	service.policy.has_limits = has_limits(s);
 	for (uint32_t i = 0; i < s->server_count; i++)
 		service.serving += server_serves(&s->servers[i]) && director_tier(&s->servers[i]) <= tier;
 	for (uint32_t i = 0; s->balancing.eject_after && i < s->backend_count; i++)

@@ -165,8 +165,7 @@ static bool follow_stand_ins(struct outliers *o)
 /* May w be ejected after so many others, beyond the limit of half? failing: the service's count, with w. */
 static bool is_dispensable(struct outliers *o, const struct watched *w, size_t held, size_t failing)
 {
-	/* Retries would bring its clients to the healthy ones anyway. */
-	if (w->policy.is_default && !w->policy.has_limits && failing < w->serving)
+	if (w->policy.is_default && failing < w->serving) /* retries would bring its clients to the healthy ones anyway */
 		return true;
 	if (!outlier_bears_no_load(&w->rule, w->policy))
 		return false;
@@ -245,7 +244,7 @@ static const char *why_not_ejected(const struct outliers *o, const struct watche
 		return "asking the leader to eject it";
 	if (outlier_bears_no_load(&w->rule, w->policy))
 		return "not ejected, because it is the last one";
-	if (w->policy.is_default && !w->policy.has_limits)
+	if (w->policy.is_default)
 		return "not ejected, because all others fail too";
 	return "not ejected, because at most half of the service may be";
 }

@@ -226,7 +226,7 @@ enum lb_server_state {
 	LB_SERVER_STANDBY, /* a backup that is not needed */
 	LB_SERVER_REMOVED, /* the entry is freed when its last flow ends */
 	LB_SERVER_DOWN,    /* its connections are reset */
-	/* It fails handshakes. It keeps its place in the ring and takes UDP, but a SYN only as a retry's last resort. */
+	/* It fails handshakes. It keeps its place in the ring and takes UDP, but a SYN only as a last resort. */
 	LB_SERVER_EJECTED,
 	LB_SERVER_DISMISSED, /* removed, and its connections are reset */
 	/* Failed, by a check that is only a handshake. A client's handshake shows as much, so a refused client may try it. */
@@ -491,8 +491,9 @@ struct lb_pick {
 	bool is_retry;
 	bool passed; /* a server was ejected or avoided */
 	uint8_t scheduler;
-	bool full;      /* a server was at its limit */
-	bool unlimited; /* limits do not apply */
+	bool full;           /* a server was at its limit */
+	bool unlimited;      /* limits do not apply */
+	bool is_last_resort; /* no active server takes the SYN, so an ejected one may */
 	bool ipv4_only;
 };
 

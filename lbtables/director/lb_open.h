@@ -40,6 +40,7 @@ lb_inline void lb_open_reset(struct lb_directed *d)
 	d->last = 0;
 	d->pick.avoided = 0;
 	d->pick.is_retry = false;
+	d->pick.is_last_resort = false;
 }
 
 /* The client's bound server, or 0. It leaves the lookup in *binding, and removes a binding that no longer holds. */
@@ -111,6 +112,7 @@ lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_conn *flow, struct
 	const struct lb_config *config = lb_env_config(env);
 	struct lb_pool *pool = config ? lb_env_pool(env, pick->pool) : (struct lb_pool *)0;
 	uint32_t scheduler;
+	uint64_t hash;
 
 	if (!config || !pool)
 		return 0;
@@ -124,8 +126,10 @@ lb_inline uint32_t lb_open_pick(struct lb_env *env, struct lb_conn *flow, struct
 	}
 	if (pick->server || (adopts && scheduler != LB_POOL_HASH && scheduler != LB_POOL_FO))
 		return pick->server;
-	if (lb_pool_schedule(env, pick, lb_open_hash(env, config, pool, pick->pool, flow, scheduler)) &&
-	    (flow->word & LB_CONN_BOUND))
+	hash = lb_open_hash(env, config, pool, pick->pool, flow, scheduler);
+	if (!lb_pool_schedule(env, pick, hash) && !lb_pool_last_resort(env, pick, hash))
+		return 0;
+	if (flow->word & LB_CONN_BOUND)
 		lb_open_bind(env, binding, pick->server, now);
 	return pick->server;
 }
@@ -299,8 +303,8 @@ lb_inline int lb_open_picked(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 	if (lb_open_adopts(d))
 		lb_env_count(env, LB_REASON_SERVER_ADOPTED);
 	lb_open_count(env, d);
-	if (d->segment.has_payload && d->opening)
-		lb_history_note_data(env, hook, d);
+	if ((d->segment.has_payload || d->pick.is_last_resort) && d->opening)
+		lb_history_note(env, hook, d);
 	return d->segment.length || d->segment.unstamps ? lb_open_edit(env, hook, d) : LB_DIRECT_TO_SERVER;
 }
 

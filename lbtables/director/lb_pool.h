@@ -33,7 +33,7 @@ lb_inline bool lb_pool_admits(struct lb_env *env, struct lb_pick *pick, uint32_t
 {
 	pick->passed |= state == LB_SERVER_ACTIVE || state == LB_SERVER_EJECTED;
 	if (!pick->avoided)
-		return state == LB_SERVER_EJECTED && pick->unlimited;
+		return state == LB_SERVER_EJECTED && (pick->unlimited || pick->is_last_resort);
 	if (id == pick->avoided || id == pick->earlier)
 		return false;
 	if (state != LB_SERVER_ACTIVE && !(pick->resort & lb_pool_resort_of(state)))
@@ -208,6 +208,24 @@ lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, ui
 	if (!pick->server && pick->passed)
 		lb_pool_redraw(env, pick, lb_read_once(&pool->ring), hash);
 	if (pick->server || lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
+		return pick->server;
+	return lb_pool_scan(env, pick, members, 0);
+}
+
+/* For a SYN that lb_pool_schedule has found no room for. An ejected server may be back, or only slow. 0: there is none. */
+lb_cold uint32_t lb_pool_last_resort(struct lb_env *env, struct lb_pick *pick, uint64_t hash)
+{
+	const struct lb_pool *pool = env && pick ? lb_env_pool(env, pick->pool) : (const struct lb_pool *)0;
+	uint64_t members;
+
+	if (!pool || !pick->passed)
+		return 0;
+	members = lb_read_once(&pool->members);
+	pick->is_last_resort = true;
+	pick->scheduler = LB_POOL_TURN;
+	pick->avoided = 0;
+	pick->level = 0;
+	if (lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
 		return pick->server;
 	return lb_pool_scan(env, pick, members, 0);
 }

@@ -9,8 +9,8 @@
  *   a stray ACK   <--  withholds the refusal                     <--  reset, ICMP error, or nothing
  *   SYN again     -->  ends the flow, and opens one that avoids A -->  B
  *
- * A handshake that has been retried, or whose SYN had data, gets an entry of its own: its *history*. No other pays anything.
- * The entry gives way like a half-open flow, and the count of retries then begins anew.
+ * A handshake that has been retried, whose SYN had data, or that begins at an ejected server gets an entry of its own: its
+ * *history*. No other pays anything. The entry gives way like a half-open flow, and the count of retries then begins anew.
  */
 #include "lbtables/director/lb_pool.h"
 #include "lbtables/director/lb_record.h"
@@ -20,7 +20,8 @@ enum {
 	LB_HISTORY_FIRST_SERVER = 0xffff,
 	LB_HISTORY_RETRY = 1 << 16,
 	LB_HISTORY_RETRIES = 0xff << 16,
-	LB_HISTORY_HAS_DATA = 1 << 24, /* the server's program may have read it (RFC 7413), so no other server may get it */
+	LB_HISTORY_HAS_DATA = 1 << 24,    /* the server's program may have read it (RFC 7413), so no other server may get it */
+	LB_HISTORY_LAST_RESORT = 1 << 25, /* its server was ejected already, so the frame's second pass must not leave that */
 };
 
 enum {
@@ -87,14 +88,22 @@ lb_cold int lb_history_write(struct lb_env *env, struct lb_directed *d, uint32_t
 	return lb_conn_insert(env, &d->record);
 }
 
-/* For a SYN with data that has got its flow. The PROXY protocol removes such data. */
-lb_cold int lb_history_note_data(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+/* For a SYN that has got its flow, and has data or goes to an ejected server. The PROXY protocol removes such data. */
+lb_cold int lb_history_note(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
-	if (!env || !d || (lb_conn_options(env, d->flow.conn.word) & LB_POOL_PROXY))
+	uint32_t facts = 0;
+
+	if (!env || !d)
+		return 0;
+	if (d->segment.has_payload && !(lb_conn_options(env, d->flow.conn.word) & LB_POOL_PROXY))
+		facts |= LB_HISTORY_HAS_DATA;
+	if (d->pick.is_last_resort)
+		facts |= LB_HISTORY_LAST_RESORT;
+	if (!facts)
 		return 0;
 	if (!d->segment.numbers.flags && !lb_segment_read(env, hook, &d->segment))
 		return 0;
-	return lb_history_write(env, d, lb_history_find(env, d) | LB_HISTORY_HAS_DATA);
+	return lb_history_write(env, d, lb_history_find(env, d) | facts);
 }
 
 /* The published port, from either entry. */
@@ -301,7 +310,7 @@ lb_inline bool lb_retry_leaves(const struct lb_directed *d, uint32_t state, uint
 		return true;
 	if (word & LB_CONN_ANSWERED)
 		return false;
-	if (state == LB_SERVER_EJECTED || state == LB_SERVER_CLOSED) /* a retry may have come here as a last resort */
+	if (state == LB_SERVER_EJECTED || state == LB_SERVER_CLOSED) /* it may have come here as a last resort */
 		return !history || idle > 0;
 	return state == LB_SERVER_FAILED || (idle > 0 && !(word & LB_CONN_ONE_WAY));
 }

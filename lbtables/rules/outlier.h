@@ -44,7 +44,6 @@ struct outlier_policy {
 	uint32_t after, base_ms;
 	bool is_default;
 	bool doubts_probes; /* the server may turn them away, and yet accept clients */
-	bool has_limits;    /* a healthy server of its service may be full */
 };
 
 /* TCP handshakes since the previous look. */

@@ -111,13 +111,22 @@ static enum result answer(struct world *w, struct handshake *h, const struct out
 	return health == WELL ? CONNECTED : REFUSED;
 }
 
+/* A backup is in use only while all primaries are ejected. */
+static bool is_in_use(const struct world *w, uint32_t index)
+{
+	for (uint32_t i = 0; w->servers[index].backup && i < index; i++)
+		if (w->servers[i].state == LB_SERVER_ACTIVE)
+			return false;
+	return w->servers[index].state == LB_SERVER_ACTIVE;
+}
+
 static void check_affinity(struct world *w, const struct handshake *h, uint32_t index)
 {
 	uint32_t *bound = &w->bound[h->client];
 
 	if (!w->service.balancing.affinity_s || h->reader)
 		return;
-	if (*bound && w->servers[*bound - 1].state == LB_SERVER_ACTIVE) {
+	if (*bound && is_in_use(w, *bound - 1)) {
 		BED_CHECK(index == *bound - 1);
 		w->figures->kept++;
 	}
@@ -164,10 +173,11 @@ static uint32_t count_failing(const struct world *w)
 	return count;
 }
 
-/* As the daemon would, in the time between two SYNs. */
+/* As the daemon would, in the time between two SYNs: all failing servers while one is well, and else half. */
 static void follow_health(struct world *w)
 {
-	uint32_t room = w->service.server_count / 2;
+	const uint32_t count = w->service.server_count;
+	uint32_t room = count_failing(w) < count ? count : count / 2;
 
 	for (uint32_t i = 0; i < w->service.server_count; i++) {
 		const bool is_ejected = w->health[i] != WELL && room;
@@ -226,10 +236,10 @@ static void judge(struct world *w, const struct handshake *h, enum result result
 		BED_CHECK(result == CONNECTED && h->syns == 1);
 	if (count_failing(w) == 1 && has_retries && !is_held)
 		BED_CHECK(result == CONNECTED && is_in_time);
-	if (w->has_backup && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->service.server_count <= 3) {
+	if (count_failing(w) < w->service.server_count && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->ejects)
+		BED_CHECK(result == CONNECTED && is_in_time);
+	if (w->has_backup && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->service.server_count <= 3)
 		BED_CHECK(result == CONNECTED && h->syns <= 4); /* a SYN in the tick of the one before is no retry */
-		BED_CHECK(is_in_time || !w->ejects);
-	}
 	w->figures->connected += result == CONNECTED;
 	w->figures->moved += result == CONNECTED && h->syns > 1;
 	w->figures->refused += result == REFUSED;
@@ -313,11 +323,44 @@ static void renew_service(struct world *w)
 	}
 	for (uint32_t i = 0; i < w->service.server_count; i++)
 		w->servers[i] = bed_server(i, forwards[below(w, sizeof(forwards))], (uint16_t)(1 + below(w, 3)));
-	w->has_backup = !w->service.balancing.affinity_s && !below(w, 3);
+	w->has_backup = !below(w, 3);
 	w->servers[w->service.server_count - 1].backup = w->has_backup;
 	memset(w->bound, 0, sizeof(w->bound));
 	w->ejects = below(w, 3);
 	apply(w);
+}
+
+/* Opens connections until no server has room. Only then is a client refused, and the ejected servers fill up last. */
+static void fill_servers(struct world *w)
+{
+	uint32_t room[SERVERS_MAX], active_room = 0, all_room = 0;
+	struct handshake h = {.tuple = {BED_CLIENT(CLIENTS), BED_VIP, 40000, BED_PORT}};
+	struct packet p;
+
+	renew_service(w);
+	w->service.balancing.affinity_s = 0;
+	for (uint32_t i = 0; i < w->service.server_count; i++) {
+		w->health[i] = WELL;
+		w->servers[i].backup = false;
+		w->servers[i].state = below(w, 2) ? LB_SERVER_EJECTED : LB_SERVER_ACTIVE;
+		w->servers[i].max_connections = room[i] = 1 + below(w, 3);
+		active_room += w->servers[i].state == LB_SERVER_ACTIVE ? room[i] : 0;
+		all_room += room[i];
+	}
+	apply(w);
+	for (uint32_t opened = 0; opened < all_room; opened++, h.tuple.sport++) {
+		const uint64_t retried = w->bed->env.reasons.packets[LB_REASON_SERVER_RETRIED];
+		struct outcome request;
+
+		h.first = below(w, UINT32_MAX);
+		BED_CHECK(send_syn(w, &h, &request) == CONNECTED);
+		BED_CHECK(room[index_of(&request)]-- > 0);
+		BED_CHECK((w->servers[index_of(&request)].state == LB_SERVER_ACTIVE) == (opened < active_room));
+		BED_CHECK(w->bed->env.reasons.packets[LB_REASON_SERVER_RETRIED] == retried);
+		w->figures->overflowed += opened >= active_room;
+	}
+	build(&p, h.tuple, TCP_SYN, h.first, 0, 0);
+	BED_CHECK(bed_send(w->bed, &p, false).reason == LB_REASON_SERVERS_FULL);
 }
 
 void retries_run(struct bed *b, uint64_t seed, uint32_t handshakes, struct retries_figures *figures)
@@ -327,8 +370,10 @@ void retries_run(struct bed *b, uint64_t seed, uint32_t handshakes, struct retri
 	for (uint32_t i = 0; i < handshakes; i++) {
 		const bool is_new = i % HANDSHAKES_A_SERVICE == 0;
 
-		if (is_new)
+		if (is_new) {
+			fill_servers(&w);
 			renew_service(&w);
+		}
 		if (is_new || !below(&w, 3))
 			change_health(&w);
 		b->env.now_ns += (uint64_t)below(&w, below(&w, 4) ? 100 : 3000) * MS;

@@ -13,7 +13,7 @@ static void random_failures_keep_the_promises(void **state)
 	retries_run(bed, bed_seed(), bed_number("FL_STEPS", 20000), &f);
 	printf("%u connected, %u of them after a retry; %u refused, %u held by their data, %u by affinity\n", f.connected, f.moved,
 	       f.refused, f.pinned, f.kept);
-	assert_true(f.moved && f.refused && f.pinned && f.kept);
+	assert_true(f.moved && f.refused && f.pinned && f.kept && f.overflowed);
 }
 
 static void repeated_syn_leaves_a_failed_server(void **state)
