@@ -63,8 +63,9 @@ struct outlier_counts mesh_inside_count(void *context)
 		return (struct outlier_counts){0};
 	now.attempts = now.answered + now.refused + value_of(table, "\nTcpExt:", " ListenDrops ");
 	inside->totals = now;
-	return (struct outlier_counts){now.attempts - before.attempts, now.answered - before.answered, now.refused - before.refused,
-				       0, false};
+	return (struct outlier_counts){.attempts = now.attempts - before.attempts,
+				       .answered = now.answered - before.answered,
+				       .refused = now.refused - before.refused};
 }
 
 struct listeners {

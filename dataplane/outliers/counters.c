@@ -112,10 +112,13 @@ struct outlier_counts watched_count(struct watched *w, const struct dp_view *vie
 		return (struct outlier_counts){0};
 	if (w->policy.is_default && dp_view_tables(view)->director.servers[w->id].forward == LB_FORWARD_LOCAL)
 		now.attempts = now.answered + now.refused + now.unanswered; /* without those of one-way flows (lb_listener.h) */
-	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused, now.completed, false};
+	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused, now.completed, false, now.retries};
 	if (!had_totals || now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
 		return (struct outlier_counts){0};
-	return (struct outlier_counts){now.attempts - before.attempts, now.answered - before.answered, now.refused - before.refused,
-				       now.completed - before.completed,
-				       w->policy.after && !w->policy.is_default && has_sent_data(w, view)};
+	return (struct outlier_counts){.attempts = now.attempts - before.attempts,
+				       .answered = now.answered - before.answered,
+				       .refused = now.refused - before.refused,
+				       .completed = now.completed - before.completed,
+				       .has_data = w->policy.after && !w->policy.is_default && has_sent_data(w, view),
+				       .retries = now.retries - before.retries};
 }

@@ -68,11 +68,13 @@ static void close_view(struct outliers *o)
 /* Both sources see a connection to a published port, so the greater count is the better one. */
 static struct outlier_counts count(const struct outliers *o, struct watched *w)
 {
-	const struct outlier_counts outside = o->view ? watched_count(w, o->view) : (struct outlier_counts){0};
-	const struct outlier_counts inside = w->inside && w->is_counted_inside ? o->options.inside->count(w->inside) : outside;
+	struct outlier_counts counts = o->view ? watched_count(w, o->view) : (struct outlier_counts){0};
+	const struct outlier_counts inside = w->inside && w->is_counted_inside ? o->options.inside->count(w->inside) : counts;
 
-	return (struct outlier_counts){MAX(inside.attempts, outside.attempts), MAX(inside.answered, outside.answered),
-				       MAX(inside.refused, outside.refused), outside.completed, outside.has_data};
+	counts.attempts = MAX(inside.attempts, counts.attempts);
+	counts.answered = MAX(inside.answered, counts.answered);
+	counts.refused = MAX(inside.refused, counts.refused);
+	return counts;
 }
 
 /* Reading a backend's counters takes system calls. Those with the default policy take turns. */
@@ -82,7 +84,7 @@ static bool is_due(const struct outliers *o, const struct watched *w, bool is_su
 
 	if (!w->policy.is_default)
 		return w->policy.after || is_surveyed;
-	if (place < LOOKED_MAX || (w->id && !w->has_totals) || w->rule.state != OUTLIER_WELL)
+	if (place < LOOKED_MAX || (w->id && !w->has_totals) || w->rule.state != OUTLIER_WELL || w->rule.is_in_doubt)
 		return true;
 	return w->rule.attempts >= w->policy.after || (o->view && watched_has_just_failed(w, o->view));
 }

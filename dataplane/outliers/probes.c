@@ -8,6 +8,7 @@
 enum {
 	PROBES_MAX = 32,
 	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead backends */
+	DOUBTED_MAX = 16,  /* other servers that one failure puts in doubt; each of those that fails does so again */
 	ANSWERS_MAX = 256, /* that one call reads from the taps */
 	STAND_IN_MS = 2 * (OUTLIER_DEFAULT_PAUSE_MS + OUTLIER_DEFAULT_RETRIAL_MS),
 };
@@ -117,6 +118,29 @@ static void retry_others(struct probes *p, const struct dp_view *view, const str
 	}
 }
 
+/* A server may admit only the announced source, so a probe from the node's address would tell nothing. */
+static bool can_be_doubted(const struct dp_view *view, const struct watched *w)
+{
+	if (!w->serves || !w->policy.is_default || w->rule.state != OUTLIER_WELL)
+		return false;
+	return !ip_address_is_set(w->source.announced) || (view && watched_raw_port(w, view));
+}
+
+static void doubt_others(struct probes *p, const struct dp_view *view, const struct watched *failed)
+{
+	const size_t first = (size_t)(failed - p->watched->at);
+	size_t doubted = 0;
+
+	for (size_t i = 1; i < p->watched->count && doubted < DOUBTED_MAX; i++) {
+		struct watched *w = &p->watched->at[(first + i) % p->watched->count];
+
+		if (w->rule.is_in_doubt || strcmp(w->row.service, failed->row.service) != 0 || !can_be_doubted(view, w))
+			continue;
+		w->rule.is_in_doubt = true;
+		doubted++;
+	}
+}
+
 void probes_work(struct probes *p, const struct dp_view *view, bool begins, int64_t now_ms)
 {
 	for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++) {
@@ -126,8 +150,10 @@ void probes_work(struct probes *p, const struct dp_view *view, bool begins, int6
 			probes_ask_closed(p, view, w, now_ms);
 		else if (begins || w->probe)
 			probe(p, view, w, now_ms);
-		if (!has_failed && outlier_fails(&w->rule) && w->policy.is_default)
-			retry_others(p, view, w, now_ms);
+		if (has_failed || !outlier_fails(&w->rule) || !w->policy.is_default)
+			continue;
+		retry_others(p, view, w, now_ms);
+		doubt_others(p, view, w);
 	}
 }
 

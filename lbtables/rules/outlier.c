@@ -16,7 +16,8 @@ static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests
 	else if (o->may_hang)
 		o->mute_ms = now_ms + OUTLIER_MUTE_REST_MS;
 	o->state = OUTLIER_WELL;
-	o->attempts = o->refused = o->mute = 0;
+	o->is_in_doubt = false;
+	o->attempts = o->refused = o->retries = o->mute = 0;
 	o->until_ms = rests_until_ms;
 }
 
@@ -24,13 +25,14 @@ static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests
 static enum outlier_result count_failures(struct outlier *o, uint32_t after, struct outlier_counts counts, int64_t now_ms)
 {
 	if (counts.answered) {
-		o->attempts = o->refused = 0;
+		o->attempts = o->refused = o->retries = 0;
 		return OUTLIER_ACCEPTS;
 	}
 	if (o->attempts < after)
 		o->silent_ms = now_ms;
 	o->attempts += counts.attempts;
 	o->refused += counts.refused;
+	o->retries += counts.retries;
 	if (o->refused >= after)
 		return OUTLIER_REFUSES;
 	return o->attempts >= after && now_ms - o->silent_ms >= OUTLIER_PATIENCE_MS ? OUTLIER_IGNORES : OUTLIER_ACCEPTS;
@@ -76,11 +78,13 @@ static bool is_suspect(struct outlier *o, struct outlier_policy policy, struct o
 		o->until_ms = now_ms;
 	if (now_ms < o->until_ms)
 		return false;
-	return seen || (policy.is_default && (counts.refused || o->refused));
+	return seen || (policy.is_default && (counts.refused || o->refused || o->retries));
 }
 
 void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)
 {
+	bool has_failed_clients;
+
 	if (!policy.after) {
 		mark(o, counts, now_ms);
 		return;
@@ -94,7 +98,10 @@ void outlier_observe(struct outlier *o, struct outlier_policy policy, struct out
 	}
 	for (; o->level && now_ms >= o->decays_ms; o->level--)
 		o->decays_ms += decay_ms(policy);
-	o->state = is_suspect(o, policy, counts, now_ms) ? OUTLIER_SUSPECT : OUTLIER_WELL;
+	has_failed_clients = is_suspect(o, policy, counts, now_ms);
+	if (has_failed_clients || counts.answered)
+		o->is_in_doubt = false;
+	o->state = has_failed_clients || o->is_in_doubt ? OUTLIER_SUSPECT : OUTLIER_WELL;
 	o->may_hang = !policy.is_default && is_mute(o, policy.after, counts, now_ms) && o->state == OUTLIER_WELL;
 	if (o->may_hang)
 		o->state = OUTLIER_SUSPECT;
@@ -109,10 +116,21 @@ uint32_t outlier_probe_ms(const struct outlier *o, struct outlier_policy policy)
 	return policy.is_default ? OUTLIER_DEFAULT_RETRIAL_MS : OUTLIER_RETRIAL_MS;
 }
 
+/* A firewall that admits only the clients drops a probe that takes another way, so that silence needs a client's failure too. */
+static bool ends_doubt(struct outlier_policy policy, enum outlier_result result)
+{
+	return result == OUTLIER_ACCEPTS || (result == OUTLIER_IGNORES && policy.doubts_probes);
+}
+
 void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms)
 {
 	if (!outlier_probe_ms(o, policy))
 		return;
+	if (o->is_in_doubt && ends_doubt(policy, result)) { /* without a rest, because this server may restart next */
+		o->state = OUTLIER_WELL;
+		o->is_in_doubt = false;
+		return;
+	}
 	if (result == OUTLIER_ACCEPTS) {
 		clear(o, policy, outlier_fails(o) ? now_ms : now_ms + OUTLIER_REST_MS, now_ms);
 		return;
@@ -120,6 +138,7 @@ void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlie
 	if (!outlier_fails(o))
 		o->since_ms = now_ms;
 	o->state = OUTLIER_FAILING;
+	o->is_in_doubt = false;
 	o->cause = result;
 	o->level += o->level < (policy.is_default ? 1U : OUTLIER_LEVEL_MAX);
 	o->until_ms = now_ms + (int64_t)o->level * policy.base_ms;

@@ -13,8 +13,9 @@
  * decides. As in Envoy, the time is the base time multiplied by a level, which rises with each failed probe up to a
  * bound, and falls while the backend is well.
  *
- * A server without the option has the *default policy*, which is quick and forgiving. One refusal raises a suspicion, an ejection
- * lasts until a probe passes, and no probe reaches the server's program.
+ * A server without the option has the *default policy*, which is quick and forgiving. One refusal or retry raises a suspicion, an
+ * ejection lasts until a probe passes, and no probe reaches the server's program. Servers often fail together, and a client has
+ * few retries. So a failure also puts the service's other servers *in doubt*, until each has answered a client or a probe.
  *
  * Other backends get no probes and no ejection: the counts alone mark one as failing, for the live page.
  */
@@ -50,7 +51,8 @@ struct outlier_policy {
 struct outlier_counts {
 	uint64_t attempts, answered, refused;
 	uint64_t completed;
-	bool has_data; /* the backend has sent more than headers */
+	bool has_data;    /* the backend has sent more than headers */
+	uint64_t retries; /* that have left this server */
 };
 
 enum outlier_state { OUTLIER_WELL, OUTLIER_SUSPECT, OUTLIER_FAILING, OUTLIER_RETRIAL };
@@ -61,8 +63,10 @@ struct outlier {
 	enum outlier_state state;
 	enum outlier_result cause; /* while it fails */
 	bool ejected;              /* set by the caller, from outlier_grant */
+	bool is_in_doubt;          /* set by the caller, while it is well */
 	uint32_t level;
 	uint64_t attempts, refused; /* since the last answer */
+	uint64_t retries;           /* likewise */
 	int64_t silent_ms;          /* when attempts reached the policy's number */
 	int64_t since_ms;           /* when it began to fail */
 	int64_t until_ms;           /* FAILING: the end of this period. WELL: of the rest */

@@ -144,6 +144,8 @@ static void play(unsigned int seed)
 		h.idle ^= !below(&h, 100);
 		for (size_t i = 0; i < h.count; i++)
 			step_backend(&h, &h.at[i]);
+		if (h.policy.is_default && b->rule.state == OUTLIER_WELL && !below(&h, 20))
+			b->rule.is_in_doubt = true;
 		grant(&h);
 	}
 }
@@ -166,14 +168,14 @@ static void an_answer_ends_a_run_of_failures(void **state)
 	struct outlier o = {0};
 
 	(void)state;
-	outlier_observe(&o, policy, (struct outlier_counts){2, 0, 2, 0, false}, 100);
-	outlier_observe(&o, policy, (struct outlier_counts){9, 1, 8, 0, false}, 200);
-	outlier_observe(&o, policy, (struct outlier_counts){2, 0, 2, 0, false}, 300);
+	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 2, .refused = 2}, 100);
+	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 9, .answered = 1, .refused = 8}, 200);
+	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 2, .refused = 2}, 300);
 	assert_int_equal(outlier_probe_ms(&o, policy), 0);
-	outlier_observe(&o, policy, (struct outlier_counts){1, 0, 1, 0, false}, 400);
+	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 1, .refused = 1}, 400);
 	assert_int_equal(outlier_probe_ms(&o, policy), OUTLIER_PROBE_MS);
 	outlier_probed(&o, policy, OUTLIER_ACCEPTS, 400);
-	outlier_observe(&o, policy, (struct outlier_counts){9, 0, 9, 0, false}, 300 + OUTLIER_REST_MS);
+	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 9, .refused = 9}, 300 + OUTLIER_REST_MS);
 	assert_int_equal(outlier_probe_ms(&o, policy), 0);
 }
 
@@ -183,16 +185,16 @@ static void without_the_option_counts_mark_a_backend(void **state)
 	struct outlier o = {0};
 
 	(void)state;
-	outlier_observe(&o, none, (struct outlier_counts){5, 0, 0, 0, false}, 2000);
+	outlier_observe(&o, none, (struct outlier_counts){.attempts = 5}, 2000);
 	assert_false(outlier_fails(&o));
 	outlier_observe(&o, none, (struct outlier_counts){0}, 4000);
 	assert_int_equal(o.cause, OUTLIER_IGNORES);
 	assert_int_equal(outlier_probe_ms(&o, none), 0);
-	outlier_observe(&o, none, (struct outlier_counts){5, 5, 0, 0, false}, 6000);
+	outlier_observe(&o, none, (struct outlier_counts){.attempts = 5, .answered = 5}, 6000);
 	assert_true(outlier_fails(&o));
 	outlier_observe(&o, none, (struct outlier_counts){0}, 4000 + OUTLIER_MARK_MIN_MS);
 	assert_false(outlier_fails(&o));
-	outlier_observe(&o, none, (struct outlier_counts){5, 0, 5, 0, false}, 20000);
+	outlier_observe(&o, none, (struct outlier_counts){.attempts = 5, .refused = 5}, 20000);
 	outlier_observe(&o, none, (struct outlier_counts){0}, 19000 + OUTLIER_MARK_MAX_MS);
 	assert_true(outlier_fails(&o));
 	outlier_observe(&o, none, (struct outlier_counts){0}, 20000 + OUTLIER_MARK_MAX_MS);
@@ -269,12 +271,62 @@ static void a_probe_that_takes_another_way_keeps_no_server_out_for_ever(void **s
 	assert_false(outlier_fails(&o));
 }
 
+static void by_default_one_retry_is_probed(void **state)
+{
+	struct outlier o = {0};
+
+	(void)state;
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.attempts = 2, .answered = 1, .retries = 1}, 100);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), 0);
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.retries = 1}, 200);
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){0}, 300);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), OUTLIER_PROBE_MS);
+	outlier_probed(&o, DEFAULT, OUTLIER_ACCEPTS, 300);
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.retries = 1}, 400);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), 0);
+}
+
+/* Returns whether a server without clients fails by the probe that its doubt brings. */
+static bool fails_in_doubt(bool doubts_probes, enum outlier_result result)
+{
+	struct outlier_policy policy = DEFAULT;
+	struct outlier o = {.is_in_doubt = true};
+
+	policy.doubts_probes = doubts_probes;
+	outlier_observe(&o, policy, (struct outlier_counts){0}, 100);
+	assert_int_equal(outlier_probe_ms(&o, policy), OUTLIER_PROBE_MS);
+	outlier_probed(&o, policy, result, 100);
+	if (outlier_fails(&o))
+		return true;
+	outlier_observe(&o, policy, (struct outlier_counts){0}, 200);
+	assert_int_equal(outlier_probe_ms(&o, policy), 0);
+	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 1, .refused = 1}, 300);
+	assert_int_equal(outlier_probe_ms(&o, policy), OUTLIER_PROBE_MS);
+	return false;
+}
+
+static void an_answer_or_a_probe_ends_a_doubt(void **state)
+{
+	struct outlier o = {.is_in_doubt = true};
+
+	(void)state;
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.attempts = 1, .answered = 1}, 100);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), 0);
+	assert_false(fails_in_doubt(false, OUTLIER_ACCEPTS));
+	assert_true(fails_in_doubt(false, OUTLIER_REFUSES));
+	assert_true(fails_in_doubt(false, OUTLIER_IGNORES));
+	assert_true(fails_in_doubt(true, OUTLIER_REFUSES));
+	assert_false(fails_in_doubt(true, OUTLIER_IGNORES));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(random_histories_keep_the_promises),
 	    cmocka_unit_test(connections_without_data_raise_a_suspicion),
 	    cmocka_unit_test(by_default_one_refusal_is_probed_and_an_answer_ends_the_ejection),
+	    cmocka_unit_test(by_default_one_retry_is_probed),
+	    cmocka_unit_test(an_answer_or_a_probe_ends_a_doubt),
 	    cmocka_unit_test(by_default_clean_answers_end_the_rest),
 	    cmocka_unit_test(a_probe_that_takes_another_way_keeps_no_server_out_for_ever),
 	    cmocka_unit_test(an_answer_ends_a_run_of_failures),
