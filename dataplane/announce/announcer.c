@@ -456,6 +456,16 @@ static int open_announcer(int events, struct announcer **out)
 	return err;
 }
 
+void announcer_expect_apply(struct announcer *announcer)
+{
+	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++) {
+		if (!announcer->families[ipv6])
+			continue;
+		speaker_lock(announcer->speaker, ipv6)->facts.applying_ms = dp_now_ms();
+		speaker_unlock(announcer->speaker);
+	}
+}
+
 int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
 		    struct announcing_node node, struct error *error)
 {

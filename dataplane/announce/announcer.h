@@ -26,6 +26,8 @@ struct announcing_node {
  * pin_dir must outlive the announcer. */
 int announcer_apply(struct announcer **announcer, const char *pin_dir, const struct announce_list *list,
 		    struct announcing_node node, struct error *error);
+/* An apply begins, which may take seconds. The next announcer_apply or announcer_work ends it. announcer may be NULL. */
+void announcer_expect_apply(struct announcer *announcer);
 /* At least once a second. links_changed: interfaces or their addresses may have changed. */
 void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node);
 /* The tables have grown. The former director must stay mapped until this call. */

@@ -25,6 +25,7 @@ struct election_facts {
 	bool is_alone;       /* it reaches no other node by IP */
 	uint8_t handicap;    /* its unusable servers, its peers with a larger MTU, and more if no default router answers it */
 	struct standing_revision revision;
+	uint64_t applying_ms; /* since when it writes a later configuration than these facts are of; 0: it does not */
 };
 
 /* The same about one address. */

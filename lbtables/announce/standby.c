@@ -19,6 +19,7 @@ enum {
 	BIDDING_TICKS_FLAWED = 9,
 	BIDDING_TICKS_OUTBID = 8, /* on top of either */
 	BID_MS = 350,
+	SLOW_APPLY_MS = 200,
 	LOSSY_CLAIM_MS = 4000,
 	ADMISSION_MS = 2000, /* in which a holder notices that one of its links has failed */
 	INTRODUCTION_TICKS = 50,
@@ -79,12 +80,24 @@ static uint8_t holder_readiness(const struct election *e, const struct lb_announ
 	return entry->holder_readiness;
 }
 
+/* Rule 4. A node in a slow apply may merely not know yet the services that the holder cannot serve. */
+static uint8_t own_unserved(const struct election *e, const struct lb_announced *entry)
+{
+	const uint8_t own = entry->unserved & STANDING_UNSERVED_MAX;
+	const uint8_t holders = entry->holder_unserved & STANDING_UNSERVED_MAX;
+	const bool lags = e->facts.applying_ms && !is_recent(e, e->facts.applying_ms, SLOW_APPLY_MS);
+
+	if (!lags || is_homed(entry) || own >= holders)
+		return entry->unserved;
+	return (uint8_t)(entry->unserved - own + holders);
+}
+
 /* A node that has never heard its router is no better than a holder that has lost its own. */
 static int lead_over_holder(const struct election *e, const struct lb_announced *entry)
 {
 	const uint8_t shared = e->has_unheard_router ? entry->holder_unserved & STANDING_LOST_ROUTE : 0;
 
-	return rank(e, e->readiness, entry->unserved | shared) - rank(e, holder_readiness(e, entry), entry->holder_unserved);
+	return rank(e, e->readiness, own_unserved(e, entry) | shared) - rank(e, holder_readiness(e, entry), entry->holder_unserved);
 }
 
 static bool has_tied_ipv4(const struct election *e, uint32_t holder_be)

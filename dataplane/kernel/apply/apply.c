@@ -389,6 +389,7 @@ int xdp_apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applie
 {
 	int err = dp->tables ? 0 : xdp_reopen(dp, error);
 
+	announcer_expect_apply(dp->announcer);
 	sync_hold_imports(dp->sync, true);
 	while (!err) {
 		int grown = growth_for_mesh(dp, mesh, error); /* a failed apply has used ids too */

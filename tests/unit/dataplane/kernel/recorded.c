@@ -238,6 +238,11 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 	return 0;
 }
 
+void announcer_expect_apply(struct announcer *announcer)
+{
+	(void)announcer;
+}
+
 void announcer_work(struct announcer *announcer, bool links_changed, struct announcing_node node)
 {
 	(void)announcer, (void)links_changed, (void)node;

@@ -99,6 +99,23 @@ static void test_standby_that_lacks_a_failing_service_does_not_seem_better(void 
 	assert_int_equal(holder(), first);
 }
 
+static void test_standby_in_a_slow_apply_does_not_seem_better(void **state)
+{
+	int first;
+
+	(void)state;
+	plan.node_count = 2;
+	begin();
+	first = holder();
+	site.nodes[1 - first].applying_ms = site.now_ms;
+	site.nodes[first].unserved = 1;
+	site_run(SETTLE_MS);
+	assert_int_equal(holder(), first);
+	site.nodes[1 - first].applying_ms = 0;
+	site_run(6000);
+	assert_int_not_equal(holder(), first);
+}
+
 static void test_holder_too_lossy_to_send_its_flows_is_replaced(void **state)
 {
 	(void)state;
@@ -594,6 +611,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_holder_without_daemon_yields_after_a_partition, seed),
 	    cmocka_unit_test_setup(test_holder_that_loses_only_the_router_is_relieved, seed),
 	    cmocka_unit_test_setup(test_holder_that_cannot_serve_is_replaced_without_its_flows, seed),
+	    cmocka_unit_test_setup(test_standby_in_a_slow_apply_does_not_seem_better, seed),
 	    cmocka_unit_test_setup(test_handover_waits_for_a_better_standby_that_stalls, seed),
 	    cmocka_unit_test_setup(test_standbys_that_all_lack_a_server_relieve_the_holder_in_time, seed),
 	    cmocka_unit_test_setup(test_holder_stays_while_copies_go_only_from_it, seed),

@@ -210,7 +210,8 @@ static void tell_facts(int node, struct family *f)
 				       .is_drained = n->is_drained,
 				       .handicap = n->handicap,
 				       .is_alone = site.now_ms > n->started_ms + ALONE_MS,
-				       .revision = revision_of(n->revision)};
+				       .revision = revision_of(n->revision),
+				       .applying_ms = n->applying_ms};
 	bool lacks_flows = false;
 
 	peers->count = 0;

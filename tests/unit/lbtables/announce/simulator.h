@@ -49,6 +49,7 @@ struct node {
 	bool finds_server_down;
 	uint32_t contrary_checks;
 	uint64_t revision;
+	uint64_t applying_ms; /* as in struct election_facts */
 	uint64_t started_ms, tick_ms, check_ms, scan_ms;
 	uint64_t copied_ms[NODES];     /* when it last got each node's flows */
 	uint64_t peer_revision[NODES]; /* as told with those */
