@@ -141,6 +141,17 @@ static int draw_key(struct fairlead *lb, struct error *error)
 	return 0;
 }
 
+/* An apply that loads programs takes seconds, in which a server may fail. */
+static int apply(struct fairlead *lb, const struct dp_mesh *mesh, struct dp_applied *applied, struct error *error)
+{
+	int err;
+
+	outliers_background_begin(&lb->background, lb->outliers);
+	err = lb->ops->apply(lb->dp, mesh, applied, error);
+	outliers_background_end(&lb->background);
+	return err;
+}
+
 int library_write(struct fairlead *lb, const struct mesh *configured, struct error *error)
 {
 	const struct mesh *mesh = library_in_force(lb, configured);
@@ -163,7 +174,7 @@ int library_write(struct fairlead *lb, const struct mesh *configured, struct err
 	library_drop_view(lb);
 	err = lb->outliers ? outliers_take_out(lb->outliers, &m) : 0;
 	slow_start_apply(&lb->ramps, &m);
-	err = err ? error_set(error, err, "out of memory") : lb->ops->apply(lb->dp, &m.dp, &applied, error);
+	err = err ? error_set(error, err, "out of memory") : apply(lb, &m.dp, &applied, error);
 	if (!err && lb->outliers)
 		outliers_applied(lb->outliers);
 	dp_plan_free(&m);

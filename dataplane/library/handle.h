@@ -8,6 +8,7 @@
 #include "dataplane/library/driver.h"
 #include "dataplane/library/pace.h"
 #include "dataplane/log.h"
+#include "dataplane/outliers/background.h"
 #include "dataplane/outliers/filter.h"
 #include "dataplane/slow_start.h"
 #include "dataplane/status.h"
@@ -37,6 +38,7 @@ struct fairlead {
 	int32_t *corrections;      /* by server; NULL: not counted */
 	struct outliers *outliers; /* NULL: FAIRLEAD_MODE_IN_PROCESS */
 	struct copies *copies;     /* NULL: no flow has been exported or imported */
+	struct outliers_background background;
 	struct dp_log log;
 	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
 	const char *state_dir;

@@ -25,6 +25,16 @@ static int watch(const struct fairlead *lb, int fd)
 	return epoll_ctl(lb->events, EPOLL_CTL_ADD, fd, &(struct epoll_event){.events = EPOLLIN});
 }
 
+static void watch_during_growth(void *handle, bool begins)
+{
+	struct fairlead *lb = handle;
+
+	if (begins)
+		outliers_background_begin(&lb->background, lb->outliers);
+	else
+		outliers_background_end(&lb->background);
+}
+
 static int open_outliers(struct fairlead *lb)
 {
 	const struct outliers_options options = {.pin_dir = lb->dp_options.pin_dir,
@@ -34,6 +44,7 @@ static int open_outliers(struct fairlead *lb)
 						 .log = lb->log.write,
 						 .context = lb->log.context};
 
+	lb->dp_options.growth_hook = (struct dp_growth_hook){watch_during_growth, lb};
 	return outliers_open(&options, &lb->outliers) ?: watch(lb, outliers_fd(lb->outliers)) ? -errno : 0;
 }
 

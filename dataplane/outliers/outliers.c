@@ -13,6 +13,7 @@
 #include "dataplane/clock.h"
 #include "dataplane/outliers/probes.h"
 #include "dataplane/outliers/rounds.h"
+#include "dataplane/outliers/states.h"
 #include "dataplane/outliers/watched.h"
 #include "lbtables/array.h"
 
@@ -36,10 +37,40 @@ struct outliers {
 	size_t surveys_from, looks_from;
 	struct probes probes;
 	bool report_is_stale;
-	bool awaits_apply; /* the tables lag behind the rows, so the report does too */
+	bool awaits_apply;     /* the tables lag behind the rows, so the report does too */
+	bool has_new_backends; /* the tables may lack them until the apply */
+	bool is_aside;         /* in outliers_work_aside */
+	bool has_changed_aside;
+	char **deferred_lines;
+	size_t deferred_count;
 };
 
-__attribute__((format(printf, 3, 4))) static void say(const struct outliers *o, const struct watched *w, const char *format, ...)
+/* A library's log must be called on its user's thread. Without memory the line is lost. */
+static void write_line(struct outliers *o, const char *line)
+{
+	char *copy;
+
+	if (!o->is_aside) {
+		o->options.log(o->options.context, line);
+		return;
+	}
+	copy = strdup(line);
+	if (copy && !ARRAY_ADD(o->deferred_lines, o->deferred_count, copy))
+		free(copy);
+}
+
+void outliers_log_deferred(struct outliers *o)
+{
+	for (size_t i = 0; i < o->deferred_count; i++) {
+		write_line(o, o->deferred_lines[i]);
+		free(o->deferred_lines[i]);
+	}
+	free((void *)o->deferred_lines);
+	o->deferred_lines = NULL;
+	o->deferred_count = 0;
+}
+
+__attribute__((format(printf, 3, 4))) static void say(struct outliers *o, const struct watched *w, const char *format, ...)
 {
 	char what[128], line[400];
 	va_list args;
@@ -54,7 +85,7 @@ __attribute__((format(printf, 3, 4))) static void say(const struct outliers *o, 
 		 : *w->row.task_id ? "task"
 				   : "backend",
 		 *w->row.task_id ? w->row.task_id : ip_endpoint_text(w->row.address, w->row.port).text, what);
-	o->options.log(o->options.context, line);
+	write_line(o, line);
 }
 
 /* -- counters --------------------------------------------------------------------------------- */
@@ -181,11 +212,12 @@ static bool grant_service(struct outliers *o, struct outlier_claim *claims, size
 	struct rounds_service *shared = rounds_find(&o->rounds, one->row.service);
 	const size_t room = outlier_grant(claims, count, one->serving);
 	size_t held = 0;
-	bool changed;
+	bool changed = false;
 
 	for (size_t i = 0; i < count; i++)
 		quotas[i] = &((struct watched *)claims[i].backend)->quota;
-	changed = shared && rounds_work(&o->rounds, shared, quotas, count, !o->awaits_apply, (int64_t)dp_now_ms());
+	if (shared && !o->is_aside)
+		changed = rounds_work(&o->rounds, shared, quotas, count, !o->awaits_apply, (int64_t)dp_now_ms());
 	for (size_t i = 0; i < count; i++) {
 		struct watched *w = claims[i].backend;
 		const bool fits = held < room || is_dispensable(o, w, held, count);
@@ -251,7 +283,7 @@ static const char *why_not_ejected(const struct outliers *o, const struct watche
 	return "not ejected, because at most half of the service may be";
 }
 
-static void log_change(const struct outliers *o, struct watched *w, enum outlier_result cause)
+static void log_change(struct outliers *o, struct watched *w, enum outlier_result cause)
 {
 	if (cause && w->rule.ejected && !w->row.ejected && w->policy.is_default)
 		say(o, w, "%s; ejected until it accepts them", outlier_cause_text(cause));
@@ -278,7 +310,10 @@ static void publish(struct outliers *o)
 
 void outliers_applied(struct outliers *o)
 {
-	o->awaits_apply = false;
+	if (o->has_new_backends)
+		o->surveys_ms = 0;
+	o->has_new_backends = false;
+	o->awaits_apply = o->has_changed_aside;
 	publish(o);
 }
 
@@ -302,12 +337,14 @@ static bool conclude(struct outliers *o)
 		w->row.ejected = w->rule.ejected;
 		w->row.cause = cause;
 	}
+	if (o->view && !o->options.leader_ejects)
+		states_write(&o->now, o->view, o->options.pin_dir ?: DP_PIN_DIR);
 	o->awaits_apply |= changed && !o->options.leader_ejects;
 	publish(o);
 	return changed;
 }
 
-bool outliers_work(struct outliers *o)
+static bool work(struct outliers *o)
 {
 	const int64_t now_ms = (int64_t)dp_now_ms();
 	uint64_t ticks;
@@ -319,6 +356,29 @@ bool outliers_work(struct outliers *o)
 		look(o, now_ms);
 	probes_work(&o->probes, o->view, looks, now_ms);
 	return conclude(o);
+}
+
+bool outliers_work(struct outliers *o)
+{
+	const bool changed = work(o) || o->has_changed_aside;
+
+	o->has_changed_aside = false;
+	return changed;
+}
+
+void outliers_work_aside(struct outliers *o)
+{
+	o->is_aside = true;
+	o->has_changed_aside |= work(o);
+	o->is_aside = false;
+}
+
+bool outliers_has_default_policy(const struct outliers *o)
+{
+	for (size_t i = 0; i < o->now.count; i++)
+		if (o->now.at[i].policy.is_default)
+			return true;
+	return false;
 }
 
 const struct outlier_row *outliers_row(const struct outliers *o, size_t i)
@@ -391,6 +451,7 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 	    .row = outlier_row_key(t->service, t->address, t->port),
 	    .policy = t->policy,
 	    .is_server = t->is_server,
+	    .is_backup = t->is_backup,
 	    .source = t->source,
 	    .is_counted_inside = t->is_counted_inside,
 	    .has_ipv6 = t->has_ipv6,
@@ -489,6 +550,7 @@ int outliers_commit(struct outliers *o)
 	}
 	if (kept != o->now.count || kept != o->next.count) {
 		o->report_is_stale = true;
+		o->has_new_backends = true;
 		o->surveys_ms = 0;
 	}
 	clear_list(o, &o->now);

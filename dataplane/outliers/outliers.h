@@ -3,7 +3,7 @@
 #define FL_DATAPLANE_OUTLIERS_OUTLIERS_H
 /*
  * Watches this node's backends by the rule of lbtables/rules/outlier.h: reads their handshake counters, probes suspects,
- * logs, and keeps the report (report.h). It changes no table; its user applies the result.
+ * logs, and keeps the report (report.h). Its user applies the result, but a server's ejection does not wait for that (states.h).
  *
  * One thread at a time. No call blocks.
  */
@@ -49,7 +49,7 @@ struct outlier_target {
 	const char *task_id; /* NULL outside a cluster */
 	struct ip_address address;
 	uint16_t port; /* a server's own; 0: none */
-	bool is_server;
+	bool is_server, is_backup;
 	struct outlier_source source; /* of its probes */
 	const uint16_t *ports;        /* the TCP ports to probe; none: it is judged from inside */
 	size_t port_count;
@@ -74,6 +74,13 @@ int outliers_set_remotes(struct outliers *outliers, const struct dp_mesh *mesh);
 int outliers_fd(const struct outliers *outliers);
 /* True: with leader_ejects a row has changed, else the set of ejected or of claimed backends has. */
 bool outliers_work(struct outliers *outliers);
+/*
+ * The same for background.h, on another thread. It leaves the driver and the log alone: the next outliers_work returns its result,
+ * and outliers_log_deferred writes its lines.
+ */
+void outliers_work_aside(struct outliers *outliers);
+void outliers_log_deferred(struct outliers *outliers);
+bool outliers_has_default_policy(const struct outliers *outliers); /* for any backend */
 /* Without leader_ejects: the tables have the current ejections. The report shows none earlier. */
 void outliers_applied(struct outliers *outliers);
 /* All backends, one by one; NULL: past the last. Good until the next other call. */

@@ -16,6 +16,7 @@ from dpdk_test import needs_dpdk
 from failover import METRICS, Balancers
 from premises import WAIT_S, Premises
 from support import connect, wait_for
+from watchdog_test import frozen
 from lab import manual
 from lab.announced import announced
 from lab.machine import twin
@@ -41,7 +42,7 @@ listen web
 """
 
 
-class FailingServers(Premises):
+class Example(Premises):
     """A subclass says which example it runs."""
     watch_loops = False
     family, keys = staticmethod(str), {}
@@ -60,8 +61,11 @@ class FailingServers(Premises):
         cls.address, cls.port = service.get("addresses", [cls.family(cls.node.ip)])[0], service["ports"][0]["published"]
         return mesh
 
+    def listen_options(self):
+        return "backlog=511" + (" proxy_protocol" if self.keys.get("proxy_protocol") else "")
+
     def start(self, server):
-        server.start(echo=(), lines=(), listen="backlog=511" + (" proxy_protocol" if self.keys.get("proxy_protocol") else ""))
+        server.start(echo=(), lines=(), listen=self.listen_options())
 
     def setUp(self):
         for server in self.farm.servers:
@@ -75,15 +79,32 @@ class FailingServers(Premises):
     def states(self):
         return [row["state"] for _, row in sorted(self.rows(self.serving_node()).items())]
 
+    @contextlib.contextmanager
+    def changed(self, **keys):
+        self.node.reload({"services": [self.mesh["services"][0] | keys]}, WAIT_S)
+        try:
+            yield
+        finally:
+            self.node.reload(self.mesh, WAIT_S)
+
+    def wait_states(self, **counts):
+        def states():
+            rows = json.loads(self.serving_node().fairlead("backends", "--json"))
+            return collections.Counter(row["state"] for row in rows if row["state"] != "removed")
+        wait_for(lambda: states() == collections.Counter(counts), WAIT_S, f"the servers' states are {counts}")
+
+    def wait_ejected(self, count, of):
+        self.wait_states(active=of - count, ejected=count)
+
     def wait_both_serve(self, arrivals):
         wait_for(lambda: self.states() == ["active"] * 2, START_S, "both servers are in")
         now = time.monotonic()
         wait_for(lambda: arrivals.served_since(now) == {"one", "two"}, WAIT_S, "both servers answer")
 
     @contextlib.contextmanager
-    def clients(self, address=None, port=None):
+    def clients(self, address=None, port=None, rate=RATE):
         self.wait_served(self.address, port=self.port, within=START_S)
-        with Arrivals(self.client, address or self.address, port or self.port, RATE) as arrivals:
+        with Arrivals(self.client, address or self.address, port or self.port, rate) as arrivals:
             self.wait_both_serve(arrivals)
             yield arrivals
             self.wait_both_serve(arrivals)
@@ -142,6 +163,8 @@ class FailingServers(Premises):
         self.start(self.one)
         self.kill_and_restart(self.two, second_s)
 
+
+class FailingServers(Example):
     def test_server_is_killed(self):
         retries = Balancers.metric(self.serving_node(), "server_retries_total")
         with self.clients() as arrivals:
@@ -171,25 +194,44 @@ class FailingServers(Premises):
         self.judge(arrivals, refuses=True)
 
 
-class StaticTest(FailingServers, unittest.TestCase):
+class SeveralFailingServers(FailingServers):
+    """Those that the control lacks."""
+
+    def test_first_client_finds_the_one_server_that_is_left(self):
+        first, second = self.mesh["services"][0]["backends"]
+        cases = (("reject with tcp reset", True), ("drop", True), ("reject with tcp reset", False))
+        for number, (verdict, is_backup) in enumerate(cases):
+            backends = [*(first | {"port": 100 + 10 * number + i} for i in range(5)), second | {"backup": is_backup, "weight": 1}]
+            with self.subTest(verdict=verdict, is_backup=is_backup), self.changed(backends=backends, check={"type": "none"}):
+                self.wait_states(active=6 - is_backup, standby=is_backup)
+                with self.filtered(self.one, f"tcp dport 100-199 {verdict}"):
+                    with Arrivals(self.client, self.address, self.port, RATE, count=1) as arrivals:
+                        pass
+                self.judge(arrivals)
+                self.assertEqual(arrivals.all[0].result, "two")
+
+    def test_ejected_servers_get_the_clients_that_find_no_room(self):
+        first, second = self.mesh["services"][0]["backends"]
+        backends = [first, first | {"port": 81}, second | {"max_connections": 1}]
+        self.one.programs.stop()
+        self.one.start(http=(HTTP, 81), echo=(), lines=(), listen=self.listen_options())
+        with self.changed(backends=backends, check={"type": "none"}), contextlib.ExitStack() as stall:
+            stall.enter_context(self.filtered(self.one, "meta l4proto tcp drop"))
+            self.enterContext(connect(self.client, self.address, self.port))
+            with Arrivals(self.client, self.address, self.port, 100) as arrivals:
+                self.wait_ejected(2, of=3)
+                count = len(arrivals.all)
+                wait_for(lambda: len(arrivals.all) > count + 20, WAIT_S, "more clients come")
+                stall.close()
+        self.assertEqual({each.result for each in arrivals.all}, {"one"})
+
+
+class StaticTest(SeveralFailingServers, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
         cls.mesh = cls.example(0)
         cls.node.start_daemon(cls.mesh, ("--metrics-addr", METRICS), START_S)
-
-    @contextlib.contextmanager
-    def changed(self, **keys):
-        self.node.reload({"services": [self.mesh["services"][0] | keys]}, WAIT_S)
-        try:
-            yield
-        finally:
-            self.node.reload(self.mesh, WAIT_S)
-
-    def wait_ejected(self, count, of):
-        def states():
-            return sorted(row["state"] for row in json.loads(self.node.fairlead("backends", "--json")) if row["state"] != "removed")
-        wait_for(lambda: states() == ["active"] * (of - count) + ["ejected"] * count, WAIT_S, f"{count} of {of} servers are ejected")
 
     def test_firewall_rejects(self):
         with self.clients() as arrivals, self.filtered(self.one, f"tcp dport {HTTP} tcp flags syn reject"):
@@ -235,14 +277,6 @@ class StaticTest(FailingServers, unittest.TestCase):
                         self.wait_ejected(2, of=3)
                 self.judge(arrivals)
                 self.assertEqual({each.result for each in arrivals.all}, {"two"})
-
-    def test_half_stay_if_the_healthy_server_may_be_full(self):
-        first, second = self.mesh["services"][0]["backends"]
-        since = self.node.daemon.log_path.stat().st_size
-        with self.changed(backends=[first, first | {"port": 81}, second | {"max_connections": 1000}], check={"type": "none"}):
-            with self.filtered(self.one, "meta l4proto tcp drop"), Arrivals(self.client, self.address, self.port, 100):
-                wait_for(lambda: "at most half" in self.node.daemon.log(since), WAIT_S, "both silent servers have failed")
-                self.wait_ejected(1, of=3)
 
     def test_half_stay_if_all_servers_are_silent(self):
         backends = self.mesh["services"][0]["backends"]
@@ -324,6 +358,30 @@ class StaticTest(FailingServers, unittest.TestCase):
             self.assertEqual(set(self.names(self.address, port=self.port)), {other})
 
 
+class GrowingTest(Example, unittest.TestCase):
+    """The first example's flow table grows within seconds, and the daemon then loads its programs again."""
+
+    def is_growing(self):
+        return os.path.exists(f"/proc/{self.node.daemon.process.pid}/root/sys/fs/bpf/fairlead/other")
+
+    def test_ejections_do_not_wait_for_the_growth(self):
+        self.node.start_daemon(self.example(0), timeout=START_S)
+        with self.clients(rate=1000) as arrivals:
+            wait_for(self.is_growing, START_S, "the table begins to grow", every=0.005)
+            with frozen(self.node.daemon.process.pid):
+                self.kill(self.one)
+                self.wait_out("ejected")
+                self.start(self.one)
+                self.kill(self.two)
+                wait_for(lambda: self.states() == ["active", "ejected"], WAIT_S, "the servers change places")
+                self.assertTrue(self.is_growing())
+            self.start(self.two)
+            while self.is_growing():
+                self.restart_all()
+        self.judge(arrivals, refuses=True)
+        self.assertIn(f"{self.two.ip} refuses connections; ejected", self.node.daemon.log())
+
+
 class StaticTcTest(StaticTest):
     mode = "tc"
 
@@ -337,7 +395,7 @@ class StaticIpv6ProxyTest(StaticTest):
     family, keys = staticmethod(twin), {"proxy_protocol": True}
 
 
-class ClusterTest(FailingServers, unittest.TestCase):
+class ClusterTest(SeveralFailingServers, unittest.TestCase):
     hosts = 3
 
     @classmethod
@@ -347,7 +405,8 @@ class ClusterTest(FailingServers, unittest.TestCase):
         for host in cls.lab.hosts:
             host.daemon.start()
         wait_for(lambda: all(host.daemon.is_ready() for host in cls.lab.hosts), START_S, "all nodes are ready")
-        cls.node.reload(cls.example(1))
+        cls.mesh = cls.example(1)
+        cls.node.reload(cls.mesh)
 
     def serving_node(self):
         def holder():

@@ -27,14 +27,14 @@ enum {
 };
 
 struct folder {
-	char path[PATH_MAX / 2 + sizeof("/other")];
+	char path[PATH_MAX / 2 + sizeof(GROWTH_OTHER_FOLDER)];
 };
 
 static struct folder other_of(const char *pin_dir)
 {
 	struct folder other;
 
-	snprintf(other.path, sizeof(other.path), "%s/other", pin_dir);
+	snprintf(other.path, sizeof(other.path), "%s" GROWTH_OTHER_FOLDER, pin_dir);
 	return other;
 }
 
@@ -271,11 +271,16 @@ static int stage_and_exchange(const struct dataplane *dp, const struct fl_sizes 
 	return err;
 }
 
+static bool differs(const struct dataplane *dp, const struct fl_sizes *next)
+{
+	return memcmp(next->halvings, dp->growth.sizes.halvings, sizeof(next->halvings)) != 0;
+}
+
 static int grow(struct dataplane *dp, struct fl_sizes *next, struct error *error)
 {
 	int err;
 
-	if (!memcmp(next->halvings, dp->growth.sizes.halvings, sizeof(next->halvings)))
+	if (!differs(dp, next))
 		return 0;
 	/* The switch merges the flows that imports add meanwhile, but not their servers. */
 	sync_hold_imports(dp->sync, next->halvings[FL_SIZE_SERVERS] != dp->growth.sizes.halvings[FL_SIZE_SERVERS]);
@@ -321,6 +326,20 @@ int growth_for_failure(struct dataplane *dp, int err, struct error *error)
 	return grow(dp, &next, error);
 }
 
+/* Tells the driver's user, who has not asked for so long a call. */
+static int grow_unasked(struct dataplane *dp, struct fl_sizes *next, struct error *error)
+{
+	const struct dp_growth_hook hook = dp->growth.options.growth_hook;
+	int grown;
+
+	if (!hook.call || !differs(dp, next))
+		return grow(dp, next, error);
+	hook.call(hook.context, true);
+	grown = grow(dp, next, error);
+	hook.call(hook.context, false);
+	return grown;
+}
+
 bool growth_for_traffic(struct dataplane *dp)
 {
 	struct fl_sizes next = dp->growth.sizes;
@@ -333,7 +352,7 @@ bool growth_for_traffic(struct dataplane *dp)
 	demand_of_traffic(dp, &next);
 	dp->growth.deferred = next;
 	dp->growth.is_deferred = dp->growth.options.defers_growth && memcmp(&next, &dp->growth.sizes, sizeof(next)) != 0;
-	grown = dp->growth.is_deferred ? 1 : grow(dp, &next, &error);
+	grown = dp->growth.is_deferred ? 1 : grow_unasked(dp, &next, &error);
 	dp->growth.failure = grown < 0 ? error : (struct error){0};
 	dp->growth.next_look_ms = dp_now_ms() + (grown < 0 ? RETRY_MS : LOOK_MS);
 	return grown != 0;

@@ -26,6 +26,8 @@
 #include "dataplane/dataplane.h"
 #include "dataplane/kernel/load/maps.h"
 
+#define GROWTH_OTHER_FOLDER "/other" /* in pin_dir */
+
 struct growth {
 	struct fl_sizes sizes;     /* of the tables that are open */
 	struct dp_options options; /* to open them again; their strings are in struct dataplane */
