@@ -68,7 +68,7 @@ static void add_server(struct outliers *outliers, const struct dp_mesh *mesh, co
 		       const struct director_server *server, struct outlier_target target, size_t single_ports)
 {
 	target.is_server = true;
-	target.is_backup = server->backup;
+	target.tier = director_tier(server);
 	target.is_closed = is_closed(s, server);
 	target.address = address_of(server);
 	target.port = ntohs(server->port_be);

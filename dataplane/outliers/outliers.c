@@ -451,7 +451,7 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 	    .row = outlier_row_key(t->service, t->address, t->port),
 	    .policy = t->policy,
 	    .is_server = t->is_server,
-	    .is_backup = t->is_backup,
+	    .tier = t->tier,
 	    .source = t->source,
 	    .is_counted_inside = t->is_counted_inside,
 	    .has_ipv6 = t->has_ipv6,

@@ -49,7 +49,8 @@ struct outlier_target {
 	const char *task_id; /* NULL outside a cluster */
 	struct ip_address address;
 	uint16_t port; /* a server's own; 0: none */
-	bool is_server, is_backup;
+	bool is_server;
+	uint32_t tier;                /* director_tier of a server */
 	struct outlier_source source; /* of its probes */
 	const uint16_t *ports;        /* the TCP ports to probe; none: it is judged from inside */
 	size_t port_count;

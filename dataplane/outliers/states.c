@@ -3,6 +3,7 @@
 
 #include <bpf/bpf.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -40,10 +41,19 @@ static void change_in(const char *pin_dir, struct change change)
 	munmap(servers, page);
 }
 
-/* A backup's state depends on the primaries', and the option eject can move UDP flows and a writer's role. */
+/* The option eject can move UDP flows and a writer's role. */
 static bool is_left_to_apply(const struct watched *w)
 {
-	return !w->is_server || !w->serves || w->is_backup || (w->policy.after && !w->policy.is_default);
+	return !w->is_server || !w->serves || (w->policy.after && !w->policy.is_default);
+}
+
+/* Is it a backup that the service does not need? */
+static bool stands_by(const struct watched_list *list, const struct watched *backup)
+{
+	for (const struct watched *w = list->at; w < list->at + list->count; w++)
+		if (w->tier < backup->tier && w->serves && !w->row.ejected && !strcmp(w->row.service, backup->row.service))
+			return true;
+	return false;
 }
 
 void states_write(const struct watched_list *list, const struct dp_view *view, const char *pin_dir)
@@ -63,6 +73,8 @@ void states_write(const struct watched_list *list, const struct dp_view *view, c
 		}
 		change.seen = &servers[w->id];
 		if (LB_ONCE(change.seen->state) != change.from)
+			continue;
+		if (change.to == LB_SERVER_ACTIVE && stands_by(list, w))
 			continue;
 		change_in(pin_dir, change);
 		change_in(other, change);

@@ -16,8 +16,8 @@ struct stand_in {
 struct watched {
 	struct outlier_row row; /* first: lists are sorted and searched by it */
 	struct outlier_policy policy;
-	bool is_server, is_backup, is_counted_inside, has_ipv6, serves, is_closed;
-	uint32_t serving;
+	bool is_server, is_counted_inside, has_ipv6, serves, is_closed;
+	uint32_t serving, tier;
 	uint16_t *ports;
 	size_t port_count;
 

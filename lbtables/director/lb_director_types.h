@@ -493,7 +493,7 @@ struct lb_pick {
 	uint8_t scheduler;
 	bool full;           /* a server was at its limit */
 	bool unlimited;      /* limits do not apply */
-	bool is_last_resort; /* no active server takes the SYN, so an ejected one may */
+	bool is_last_resort; /* no active server takes the SYN, so resort counts without avoided */
 	bool ipv4_only;
 };
 

@@ -32,8 +32,10 @@ lb_inline uint32_t lb_pool_resort_of(uint32_t state)
 lb_inline bool lb_pool_admits(struct lb_env *env, struct lb_pick *pick, uint32_t id, uint32_t state)
 {
 	pick->passed |= state == LB_SERVER_ACTIVE || state == LB_SERVER_EJECTED;
+	if (pick->is_last_resort)
+		return pick->resort & lb_pool_resort_of(state);
 	if (!pick->avoided)
-		return state == LB_SERVER_EJECTED && (pick->unlimited || pick->is_last_resort);
+		return state == LB_SERVER_EJECTED && pick->unlimited;
 	if (id == pick->avoided || id == pick->earlier)
 		return false;
 	if (state != LB_SERVER_ACTIVE && !(pick->resort & lb_pool_resort_of(state)))
@@ -126,6 +128,14 @@ lb_cold uint32_t lb_pool_scan(struct lb_env *env, struct lb_pick *pick, uint64_t
 	return pick->server;
 }
 
+/* Through all members, from a position that the hash gives. */
+lb_inline uint32_t lb_pool_scan_around(struct lb_env *env, struct lb_pick *pick, uint64_t members, uint64_t hash)
+{
+	if (lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
+		return pick->server;
+	return lb_pool_scan(env, pick, members, 0);
+}
+
 lb_inline uint64_t *lb_pool_cursor(struct lb_env *env, uint32_t pool_id)
 {
 	struct lb_director_state *state = lb_env_state(env);
@@ -207,27 +217,43 @@ lb_inline uint32_t lb_pool_schedule(struct lb_env *env, struct lb_pick *pick, ui
 		lb_pool_draw(env, pick, lb_read_once(&pool->ring), hash << 32);
 	if (!pick->server && pick->passed)
 		lb_pool_redraw(env, pick, lb_read_once(&pool->ring), hash);
-	if (pick->server || lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
+	if (pick->server)
 		return pick->server;
-	return lb_pool_scan(env, pick, members, 0);
+	return lb_pool_scan_around(env, pick, members, hash);
 }
 
-/* For a SYN that lb_pool_schedule has found no room for. An ejected server may be back, or only slow. 0: there is none. */
+lb_inline uint32_t lb_pool_resort_to(struct lb_env *env, struct lb_pick *pick, uint8_t resort, uint64_t members, uint64_t hash)
+{
+	pick->resort = resort;
+	return lb_pool_scan_around(env, pick, members, hash);
+}
+
+/*
+ * For a SYN that lb_pool_schedule has found no server for, because some are ejected. 0: there is none.
+ *
+ *   the active servers   the SYN goes to
+ *   are full             an ejected one, which may be back or only slow
+ *   are all ejected      a backup or else a closed server, which the daemon is about to call in; else an ejected one
+ */
 lb_cold uint32_t lb_pool_last_resort(struct lb_env *env, struct lb_pick *pick, uint64_t hash)
 {
 	const struct lb_pool *pool = env && pick ? lb_env_pool(env, pick->pool) : (const struct lb_pool *)0;
 	uint64_t members;
 
-	if (!pool || !pick->passed)
+	if (!pool || !pick->passed || pick->unlimited)
 		return 0;
 	members = lb_read_once(&pool->members);
 	pick->is_last_resort = true;
 	pick->scheduler = LB_POOL_TURN;
 	pick->avoided = 0;
 	pick->level = 0;
-	if (lb_pool_scan(env, pick, members, lb_ring_slot(hash << 32, lb_run_count(members))))
-		return pick->server;
-	return lb_pool_scan(env, pick, members, 0);
+	if (!pick->full && !(LB_PEEK(pool->options) & LB_POOL_RESETS)) {
+		if (lb_pool_resort_to(env, pick, LB_RESORT_STANDBY, members, hash))
+			return pick->server;
+		if (lb_pool_resort_to(env, pick, LB_RESORT_CLOSED, members, hash))
+			return pick->server;
+	}
+	return lb_pool_resort_to(env, pick, LB_RESORT_EJECTED, members, hash);
 }
 
 /* Picks the node's own server for a packet that another director has placed. The writer lists it first. 0: there is none. */

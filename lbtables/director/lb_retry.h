@@ -9,7 +9,7 @@
  *   a stray ACK   <--  withholds the refusal                     <--  reset, ICMP error, or nothing
  *   SYN again     -->  ends the flow, and opens one that avoids A -->  B
  *
- * A handshake that has been retried, whose SYN had data, or that begins at an ejected server gets an entry of its own: its
+ * A handshake that has been retried, whose SYN had data, or that begins at a last resort gets an entry of its own: its
  * *history*. No other pays anything. The entry gives way like a half-open flow, and the count of retries then begins anew.
  */
 #include "lbtables/director/lb_pool.h"
@@ -21,7 +21,7 @@ enum {
 	LB_HISTORY_RETRY = 1 << 16,
 	LB_HISTORY_RETRIES = 0xff << 16,
 	LB_HISTORY_HAS_DATA = 1 << 24,    /* the server's program may have read it (RFC 7413), so no other server may get it */
-	LB_HISTORY_LAST_RESORT = 1 << 25, /* its server was ejected already, so the frame's second pass must not leave that */
+	LB_HISTORY_LAST_RESORT = 1 << 25, /* its server was not active then, so the frame's second pass must not leave that */
 };
 
 enum {
@@ -88,7 +88,7 @@ lb_cold int lb_history_write(struct lb_env *env, struct lb_directed *d, uint32_t
 	return lb_conn_insert(env, &d->record);
 }
 
-/* For a SYN that has got its flow, and has data or goes to an ejected server. The PROXY protocol removes such data. */
+/* For a SYN that has got its flow, and has data or goes to a last resort. The PROXY protocol removes such data. */
 lb_cold int lb_history_note(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
 	uint32_t facts = 0;

@@ -379,7 +379,7 @@ class GrowingTest(Example, unittest.TestCase):
             while self.is_growing():
                 self.restart_all()
         self.judge(arrivals, refuses=True)
-        self.assertIn(f"{self.two.ip} refuses connections; ejected", self.node.daemon.log())
+        self.assertIn(f"{self.two.ip} refuses new connections; ejected", self.node.daemon.log())
 
 
 class StaticTcTest(StaticTest):

@@ -193,6 +193,43 @@ static void ejected_server_is_the_last_resort_of_its_backup(void **state)
 	assert_int_equal(server_of(client(1), TCP_SYN), 1);
 }
 
+/* As dataplane/outliers/states.h does, ahead of the apply. */
+static void eject_active_servers(void)
+{
+	for (struct lb_server *s = bed->tables.director.servers; s < bed->tables.director.servers + LB_SERVERS_MAX; s++)
+		if (s->state == LB_SERVER_ACTIVE)
+			s->state = LB_SERVER_EJECTED;
+}
+
+/* The first server is ejected, the second closed, and the third a backup. Returns the one that gets a new client. */
+static uint32_t successor(uint8_t scheduler, uint32_t flags, uint8_t backup_state)
+{
+	uint32_t first;
+
+	service.options.flags = flags;
+	serve(scheduler, LB_FORWARD_FULLNAT, "111");
+	servers[2].state = LB_SERVER_CLOSED;
+	servers[3].state = backup_state;
+	servers[3].backup = true;
+	apply();
+	eject_active_servers();
+	first = server_of(client(1), TCP_SYN);
+	assert_int_equal(server_of(client(1), TCP_SYN), first); /* from XDP to tc */
+	assert_int_equal(server_of(client(1), 0), 1);
+	return first;
+}
+
+static void backup_or_closed_server_takes_over_before_the_apply(void **state)
+{
+	(void)state;
+	for (uint8_t scheduler = 0; scheduler <= BALANCING_FO; scheduler++) {
+		assert_int_equal(successor(scheduler, 0, LB_SERVER_ACTIVE), 3);
+		assert_int_equal(successor(scheduler, 0, LB_SERVER_FAILED), 2);
+		assert_int_equal(successor(scheduler, LB_POOL_RESETS, LB_SERVER_ACTIVE), 1);
+	}
+	assert_int_equal(bed->env.reasons.packets[LB_REASON_SERVER_RETRIED], 0);
+}
+
 /* SYNs with the same address and number would count as one handshake behind a NAT router. */
 enum { NEXT_ADDRESS = 1000 };
 
@@ -301,6 +338,7 @@ int main(void)
 	    CASE(writer_that_refuses_sends_no_client_to_its_backup),
 	    CASE(backup_is_the_last_resort),
 	    CASE(ejected_server_is_the_last_resort_of_its_backup),
+	    CASE(backup_or_closed_server_takes_over_before_the_apply),
 	    CASE(closed_server_gets_only_refused_clients),
 	    CASE(second_retry_gets_the_closed_server_that_has_not_refused),
 	    CASE(server_that_leaves_loses_its_connections),
