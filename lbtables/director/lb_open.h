@@ -40,6 +40,7 @@ lb_inline void lb_open_reset(struct lb_directed *d)
 	d->last = 0;
 	d->pick.avoided = 0;
 	d->pick.is_retry = false;
+	d->pick.is_spent = false;
 	d->pick.is_last_resort = false;
 }
 

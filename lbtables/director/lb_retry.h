@@ -285,7 +285,7 @@ lb_inline int lb_retry_ignored(struct lb_env *env, struct lb_directed *d, uint32
 	/* A second SYN in the tick of the first leaves no trace, so the time counts too. */
 	const bool has_lost_two_syns = !(d->flow.conn.word & LB_CONN_AWAITED) || lb_conn_idle(d->flow.conn.word, d->now) > 1;
 
-	if ((has_lost_two_syns || lb_history_has_moved(history, d->flow.conn.word)) && lb_retry_find_healthy(env, d, history))
+	if ((has_lost_two_syns || (history & LB_HISTORY_RETRIES)) && lb_retry_find_healthy(env, d, history))
 		return LB_RETRY_MOVES;
 	if (leaves)
 		return LB_RETRY_MOVES;
@@ -335,7 +335,8 @@ lb_cold int lb_retry_judge(struct lb_env *env, struct lb_directed *d)
 	leaves = lb_retry_leaves(d, LB_ONCE(server->state), d->history);
 	if (leaves) /* the new flow is this tick's, or tc could take the same frame for another retry */
 		d->now = now;
-	if ((d->flow.conn.word & LB_CONN_ANSWERED) || !lb_retry_is_allowed(env, d->flow.conn.word, d->history))
+	d->pick.is_spent = !lb_retry_is_allowed(env, d->flow.conn.word, d->history);
+	if ((d->flow.conn.word & LB_CONN_ANSWERED) || d->pick.is_spent)
 		return leaves ? LB_RETRY_LEAVES : LB_RETRY_STAYS;
 	if (!leaves && (!is_repeated || (d->flow.conn.word & LB_CONN_RESET)))
 		return LB_RETRY_STAYS;

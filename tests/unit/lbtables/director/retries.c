@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "tests/unit/lbtables/director/retries.h"
 
+#include "lbtables/director/lb_failure.h"
+
 enum { SERVERS_MAX = 5, MS = 1000 * 1000, HANDSHAKES_A_SERVICE = 40, CLIENTS = 6, PORTS = 3, SYNS_MAX = 12 };
 enum { LONGEST_WAIT_MS = 3500, EJECTION_MS = 700, FIRST_MASKED_PORT = 0xc000 };
 
@@ -13,7 +15,8 @@ struct world {
 	struct director_server servers[SERVERS_MAX];
 	struct director_service service;
 	enum health health[SERVERS_MAX];
-	uint32_t bound[CLIENTS]; /* one more than the server's index; 0: none */
+	uint64_t failing_ns[SERVERS_MAX]; /* the end of the last handshake during which it failed */
+	uint32_t bound[CLIENTS];          /* one more than the server's index; 0: none */
 	uint16_t masked_port;
 	bool ejects;     /* the daemon runs */
 	bool has_backup; /* the last server, which stays well */
@@ -221,6 +224,17 @@ static void maybe_restart_next(struct world *w, const struct handshake *h, uint3
 	w->health[(failed + 1) % w->service.server_count] = REFUSES;
 }
 
+/* The manual lets a second refusal pass if all other servers have just failed, even those that are back by now. */
+static bool has_steady_server(const struct world *w, const struct handshake *h)
+{
+	const uint64_t just_ns = (uint64_t)LB_TICKS_FAILURE << LB_TICK_SHIFT;
+
+	for (uint32_t i = 0; i < w->service.server_count; i++)
+		if (w->health[i] == WELL && h->began_ns > w->failing_ns[i] + just_ns)
+			return true;
+	return false;
+}
+
 static void judge(struct world *w, const struct handshake *h, enum result result)
 {
 	const bool is_held = h->reader || (w->service.balancing.affinity_s && !w->ejects);
@@ -236,7 +250,7 @@ static void judge(struct world *w, const struct handshake *h, enum result result
 		BED_CHECK(result == CONNECTED && h->syns == 1);
 	if (count_failing(w) == 1 && has_retries && !is_held)
 		BED_CHECK(result == CONNECTED && is_in_time);
-	if (count_failing(w) < w->service.server_count && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->ejects)
+	if (has_steady_server(w, h) && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->ejects)
 		BED_CHECK(result == CONNECTED && is_in_time);
 	if (w->has_backup && retries_of(w) >= LB_RETRIES_DEFAULT && !is_held && w->service.server_count <= 3)
 		BED_CHECK(result == CONNECTED && h->syns <= 4); /* a SYN in the tick of the one before is no retry */
@@ -270,9 +284,12 @@ static void shake_hands(struct world *w)
 			      .is_quick = below(w, 4),
 			      .is_masked = all_refuse(w) && below(w, 2),
 			      .began_ns = w->bed->env.now_ns};
+	enum health health[SERVERS_MAX];
 	struct outcome request;
-	enum result result = send_syn(w, &h, &request);
+	enum result result;
 
+	memcpy(health, w->health, sizeof(health));
+	result = send_syn(w, &h, &request);
 	BED_CHECK(retries_of(w) || result != STRAY);
 	while (result < CONNECTED && h.syns < SYNS_MAX) {
 		await_repetition(w, &h, result);
@@ -280,6 +297,9 @@ static void shake_hands(struct world *w)
 		result = send_syn(w, &h, &request);
 	}
 	judge(w, &h, result);
+	for (uint32_t i = 0; i < w->service.server_count; i++)
+		if (health[i] != WELL || w->health[i] != WELL)
+			w->failing_ns[i] = w->bed->env.now_ns;
 	end_connection(w, &h, &request, result);
 	/* A failed handshake leaves its flow behind. history.c has the next connection from such a port. */
 	if (result != CONNECTED) {

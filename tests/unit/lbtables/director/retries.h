@@ -5,7 +5,7 @@
  * Handshakes with servers that fail at random, in simulated time. It aborts if one of these does not hold:
  *
  *   - While one server fails and another is well, no client is refused or waits for more than 3.5 s.
- *   - The same holds for any number of failing servers while the daemon ejects them.
+ *   - The same holds for any number of failing servers while the daemon ejects them, and one has been well for 2 s.
  *   - An ejected server gets a first SYN if, and only if, no active one has room.
  *   - If all servers refuse, a client learns it within as many SYNs as there are tries.
  *   - A server that may have read a SYN's data is the only one to get that client's later packets.

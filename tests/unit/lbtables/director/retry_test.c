@@ -193,6 +193,38 @@ static void ejected_server_is_the_last_resort_of_its_backup(void **state)
 	assert_int_equal(server_of(client(1), TCP_SYN), 1);
 }
 
+/* The first server is ejected and silent, and the second is full. */
+static void serve_without_room(uint8_t backup_state)
+{
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "111");
+	servers[1].state = LB_SERVER_EJECTED;
+	servers[2].max_connections = 1;
+	servers[3].state = backup_state;
+	servers[3].backup = true;
+	apply();
+	assert_int_equal(establish(client(0)).server, BED_SERVER(2));
+}
+
+static uint32_t server_after_a_tick(void)
+{
+	bed->env.now_ns += 1 << LB_TICK_SHIFT;
+	return server_of(client(1), TCP_SYN);
+}
+
+static void client_waits_for_an_ejected_server_only_while_it_has_retries(void **state)
+{
+	(void)state;
+	serve_without_room(LB_SERVER_FAILED);
+	for (int syns = 0; syns <= LB_RETRIES_DEFAULT; syns++)
+		assert_int_equal(server_after_a_tick(), 1);
+	assert_int_equal(server_after_a_tick(), 0);
+
+	serve_without_room(LB_SERVER_ACTIVE);
+	assert_int_equal(server_after_a_tick(), 1);
+	assert_int_equal(server_after_a_tick(), 1);
+	assert_int_equal(server_after_a_tick(), 3);
+}
+
 /* As dataplane/outliers/states.h does, ahead of the apply. */
 static void eject_active_servers(void)
 {
@@ -338,6 +370,7 @@ int main(void)
 	    CASE(writer_that_refuses_sends_no_client_to_its_backup),
 	    CASE(backup_is_the_last_resort),
 	    CASE(ejected_server_is_the_last_resort_of_its_backup),
+	    CASE(client_waits_for_an_ejected_server_only_while_it_has_retries),
 	    CASE(backup_or_closed_server_takes_over_before_the_apply),
 	    CASE(closed_server_gets_only_refused_clients),
 	    CASE(second_retry_gets_the_closed_server_that_has_not_refused),
