@@ -10,16 +10,16 @@
 #include "lbtables/ip_address.h"
 #include "lbtables/lb_limits.h"
 
-/* It does nothing without an address. is_for_fullnat: it is one of "sources". 0 or a negative errno. */
-static inline int source_bind(int fd, struct ip_address source, bool is_for_fullnat)
+/* It does nothing without an address. The kernel chooses the port if this one is 0 or in use. 0 or a negative errno. */
+static inline int source_bind_port(int fd, struct ip_address source, uint16_t port)
 {
 	struct sockaddr_storage own;
 	socklen_t length;
 
 	if (!ip_address_is_set(source))
 		return 0;
-	length = ip_address_socket(source, (uint16_t)(LB_PROBE_PORT_FIRST + arc4random_uniform(LB_PROBE_PORTS)), &own);
-	if (is_for_fullnat) {
+	length = ip_address_socket(source, port, &own);
+	if (port) {
 		const int err = setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
 
 		if (!err && !bind(fd, (const struct sockaddr *)&own, length))
@@ -27,6 +27,14 @@ static inline int source_bind(int fd, struct ip_address source, bool is_for_full
 	}
 	ip_address_socket(source, 0, &own);
 	return bind(fd, (const struct sockaddr *)&own, length) ? -errno : 0;
+}
+
+/* The same for a health check. is_for_fullnat: the address is one of "sources". */
+static inline int source_bind(int fd, struct ip_address source, bool is_for_fullnat)
+{
+	const uint16_t port = (uint16_t)(LB_CHECK_PORT_FIRST + arc4random_uniform(LB_CHECK_PORTS));
+
+	return source_bind_port(fd, source, is_for_fullnat ? port : 0);
 }
 
 /* The kernel's choice; not set: there is no route. Nothing is sent. */

@@ -69,25 +69,30 @@ bool watched_has_just_failed(const struct watched *w, const struct dp_view *view
 	return w->is_server && w->id && lb_has_just_failed(dp_view_tables(view)->director.state, w->id, 0, now);
 }
 
-/* A standby relays the answer, and a node that has just taken over drops it (lb_defer.h). A published port would swallow it. */
-uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view)
+/* A published port would swallow the answer. */
+uint16_t watched_free_port(const struct dp_view *view, struct ip_address source, uint32_t turn)
+{
+	for (uint32_t i = 0; i < LB_PROBE_PORTS; i++) {
+		const uint16_t port = (uint16_t)(LB_PROBE_PORT_FIRST + (turn + i) % LB_PROBE_PORTS);
+
+		if (!dp_view_has_tcp_port(view, source, port))
+			return port;
+	}
+	return 0;
+}
+
+/* A standby relays the answer, and a node that has just taken over drops it (lb_defer.h). */
+uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view, uint32_t turn)
 {
 	const struct lb_tables *t = dp_view_tables(view);
 	const bool ipv6 = ip_address_is6(w->source.announced);
-	const uint32_t first = arc4random_uniform(LB_PROBE_PORTS);
 	const struct lb_director *director = t->director.director;
 
 	if (!ip_address_is_set(w->source.announced) || !director || LB_ONCE(director->took_over))
 		return 0;
 	if (LB_ONCE(director->defers) & LB_DEFERS_TO_HOLDER << (ipv6 ? LB_DEFERS_IPV6_SHIFT : 0))
 		return 0;
-	for (uint32_t i = 0; i < LB_PROBE_PORTS; i++) {
-		const uint16_t port = (uint16_t)(LB_PROBE_PORT_FIRST + (first + i) % LB_PROBE_PORTS);
-
-		if (!dp_view_has_tcp_port(view, w->source.announced, port))
-			return port;
-	}
-	return 0;
+	return watched_free_port(view, w->source.announced, turn);
 }
 
 /* The data plane counts no payload, but segments without one are short. Very short answers cost a needless probe. */

@@ -46,7 +46,10 @@ static int dial(struct outlier_probe *probe, uint16_t port, int events)
 	/* A reset takes the place of the handshake's ACK, so the backend's program sees no connection. */
 	setsockopt(fd, SOL_SOCKET, SO_LINGER, &(struct linger){.l_onoff = 1}, sizeof(struct linger));
 	setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &(int){0}, sizeof(int));
-	err = source_bind(fd, probe->source.address, probe->source.is_for_fullnat);
+	if (probe->source_port)
+		err = source_bind_port(fd, probe->source.address, probe->source_port);
+	else
+		err = source_bind(fd, probe->source.address, probe->source.is_for_fullnat);
 	if (!err && connect(fd, (const struct sockaddr *)&to, length))
 		err = -errno;
 	if (err && err != -EINPROGRESS) {

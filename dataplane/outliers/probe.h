@@ -12,6 +12,7 @@ enum { OUTLIER_PROBE_SOCKETS = 8 }; /* at a time */
 
 struct outlier_probe {
 	struct ip_address address;
+	uint16_t source_port; /* of its sockets; 0: as a health check's */
 	struct outlier_source source;
 	bool needs_program; /* it half-closes the connection, and waits for data or a close */
 	int64_t timeout_ms;
@@ -25,7 +26,7 @@ struct outlier_probe {
 };
 
 /*
- * A probe starts as zeros but for its first six fields. Call this, with the same ports, until it returns other than
+ * A probe starts as zeros but for its first seven fields. Call this, with the same ports, until it returns other than
  * -EINPROGRESS: an enum outlier_result, or a negative errno if the node lacks the means. Its sockets make the epoll
  * set `events` readable, and are closed by then.
  */

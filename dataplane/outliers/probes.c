@@ -6,7 +6,7 @@
 #include <string.h>
 
 enum {
-	PROBES_MAX = 32,
+	PROBES_MAX = LB_PROBE_PORTS,
 	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead backends */
 	DOUBTED_MAX = 16,  /* other servers that one failure puts in doubt; each of those that fails does so again */
 	ANSWERS_MAX = 256, /* that one call reads from the taps */
@@ -46,7 +46,10 @@ static void begin_probe(struct probes *p, const struct dp_view *view, struct wat
 				   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = arc4random()},
 				   .taps = &p->taps};
 	if (view && !w->rule.may_hang)
-		w->probe->raw.source_port = watched_raw_port(w, view);
+		w->probe->raw.source_port = watched_raw_port(w, view, p->turn);
+	if (view && w->source.is_for_fullnat)
+		w->probe->source_port = watched_free_port(view, w->source.address, p->turn);
+	p->turn++;
 	p->count++;
 	p->has_probed = true;
 }
@@ -123,7 +126,7 @@ static bool can_be_doubted(const struct dp_view *view, const struct watched *w)
 {
 	if (!w->serves || !w->policy.is_default || w->rule.state != OUTLIER_WELL)
 		return false;
-	return !ip_address_is_set(w->source.announced) || (view && watched_raw_port(w, view));
+	return !ip_address_is_set(w->source.announced) || (view && watched_raw_port(w, view, 0));
 }
 
 static void doubt_others(struct probes *p, const struct dp_view *view, const struct watched *failed)

@@ -7,8 +7,9 @@
 struct probes {
 	const struct watched_list *watched;
 	const struct outliers_inside *inside;
-	int events;   /* the caller's epoll set */
-	size_t count; /* of those that run */
+	int events;    /* the caller's epoll set */
+	size_t count;  /* of those that run */
+	uint32_t turn; /* for the source ports: two services' probes of one server must not share one */
 	struct raw_taps taps;
 	bool has_probed; /* since probes_close_idle_taps */
 };

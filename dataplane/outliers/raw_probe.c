@@ -20,10 +20,9 @@ static int set_filter(int fd, bool ipv6)
 {
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, ipv6 ? LB_IP6_NEXT : LB_IP_PROTO),
-	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 4),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 0, 3),
 	    BPF_STMT(BPF_LD | BPF_H | BPF_ABS, ip_length(ipv6) + LB_L4_DPORT),
-	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, LB_PROBE_PORT_FIRST, 0, 2),
-	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, LB_PROBE_PORT_FIRST + LB_PROBE_PORTS, 1, 0),
+	    BPF_JUMP(BPF_JMP | BPF_JGE | BPF_K, LB_PROBE_PORT_FIRST, 0, 1),
 	    BPF_STMT(BPF_RET | BPF_K, SNAP_BYTES),
 	    BPF_STMT(BPF_RET | BPF_K, 0),
 	};

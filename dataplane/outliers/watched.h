@@ -46,8 +46,10 @@ struct watched_list {
 void watched_locate(struct watched *all, size_t count, const struct dp_view *view, bool search);
 /* Has the data plane just seen this server fail a handshake? */
 bool watched_has_just_failed(const struct watched *w, const struct dp_view *view);
-/* A source port for a probe from the announced source. 0: this node would not get the answer. */
-uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view);
+/* A source port for a probe from one of fullnat's sources; successive turns get different ones. 0: all are published. */
+uint16_t watched_free_port(const struct dp_view *view, struct ip_address source, uint32_t turn);
+/* The same from the announced source. 0: this node would not get the answer. */
+uint16_t watched_raw_port(const struct watched *w, const struct dp_view *view, uint32_t turn);
 /* What the data plane has counted since the previous call. */
 struct outlier_counts watched_count(struct watched *w, const struct dp_view *view);
 #endif

@@ -74,6 +74,14 @@ lb_inline bool lb_node_port_is_avoided(const struct lb_director_state *state, co
 	return d->masquerades && lb_is_machines_address(state, (uint32_t)d->flow.conn.to_addrs);
 }
 
+/* A flow there would take the answer to the daemon's probe of its server. */
+lb_inline bool lb_node_port_is_for_probes(const struct lb_directed *d)
+{
+	if (__builtin_expect(lb_swap16((uint16_t)d->flow.conn.to_ports) < LB_PROBE_PORT_FIRST, 1))
+		return false;
+	return d->masquerades && d->opening;
+}
+
 /*
  * For a new UDP flow, whose reply's entry is in d->other. 1: a socket has the port, and the entry is removed. The entry comes
  * first, so that a socket that is bound meanwhile finds it.

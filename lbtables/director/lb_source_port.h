@@ -201,7 +201,7 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, int has_port
 		return LB_PROBE_FULL;
 	if (d->repeat && lb_open_repeats(env, d))
 		return LB_PROBE_REPEAT;
-	if (!has_port || lb_node_port_is_avoided(state, d))
+	if (!has_port || lb_node_port_is_avoided(state, d) || lb_node_port_is_for_probes(d))
 		return LB_PROBE_BUSY;
 	lb_conn_key_opposite(&d->flow.conn, &d->other.conn);
 	d->other.hash = lb_conn_hash(director, &d->other.conn);

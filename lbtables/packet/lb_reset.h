@@ -15,7 +15,7 @@ lb_inline bool lb_may_answer_probe(const uint8_t *tcp)
 {
 	const uint32_t port = lb_swap16(lb_load16(tcp + LB_L4_DPORT));
 
-	return (tcp[LB_TCP_FLAGS] & LB_TCP_ACK) && port - LB_PROBE_PORT_FIRST < LB_PROBE_PORTS;
+	return (tcp[LB_TCP_FLAGS] & LB_TCP_ACK) && port >= LB_PROBE_PORT_FIRST;
 }
 
 lb_inline void lb_swap_macs(uint8_t *eth)

@@ -10,6 +10,7 @@ import json
 import os
 import time
 import unittest
+import unittest.mock
 
 from arrivals import Arrivals
 from dpdk_test import needs_dpdk
@@ -210,6 +211,16 @@ class SeveralFailingServers(FailingServers):
                 self.judge(arrivals)
                 self.assertEqual(arrivals.all[0].result, "two")
 
+    def test_probes_pass_a_filter_for_the_traffics_ports(self):
+        for server in self.farm.servers:
+            server.run("nft 'table inet acl { chain input { type filter hook input priority 0; tcp sport < 1024 drop; }; }'")
+            self.addCleanup(server.run, "nft delete table inet acl")
+        with self.changed(check={"type": "none"}), self.clients() as arrivals:
+            self.kill(self.one)
+            self.wait_out("ejected")
+            self.start(self.one)
+        self.judge(arrivals)
+
     def test_ejected_servers_get_the_clients_that_find_no_room(self):
         first, second = self.mesh["services"][0]["backends"]
         backends = [first, first | {"port": 81}, second | {"max_connections": 1}]
@@ -232,6 +243,13 @@ class StaticTest(SeveralFailingServers, unittest.TestCase):
         super().setUpClass()
         cls.mesh = cls.example(0)
         cls.node.start_daemon(cls.mesh, ("--metrics-addr", METRICS), START_S)
+
+    def test_probes_from_a_source_of_the_node_pass_that_filter_too(self):
+        source = self.family("10.99.0.77")
+        self.add(self.node, "address", f"{source}/64 dev eth0 nodad" if ":" in source else f"{source}/24 dev eth0")
+        with unittest.mock.patch.object(self, "mesh", {"services": [self.mesh["services"][0] | {"sources": [source]}]}):
+            self.test_probes_pass_a_filter_for_the_traffics_ports()
+        self.node.reload(self.mesh, WAIT_S)
 
     def test_firewall_rejects(self):
         with self.clients() as arrivals, self.filtered(self.one, f"tcp dport {HTTP} tcp flags syn reject"):
@@ -416,10 +434,10 @@ class ClusterTest(SeveralFailingServers, unittest.TestCase):
 
     def test_server_admits_the_nodes_but_not_the_source(self):
         match = f"{'ip6' if ':' in self.address else 'ip'} saddr {self.address}"
-        # The probes leave from ports 755 to 829. Only the last one is free at the source.
+        # The probes leave from ports 65504 to 65535. Only the last one is free at the source.
         ranges = [{"name": name, "addresses": [address], "announce": "arp", "ports": [{"published": ports}], "check": {"type": "none"},
                    "backends": [{"address": self.family(self.two.ip)}]}
-                  for name, address, ports in (("here", self.address, "700-828"), ("there", self.family("10.99.0.209"), "700-900"))]
+                  for name, address, ports in (("here", self.address, "65400-65534"), ("there", self.family("10.99.0.209"), "65300-65535"))]
         self.addCleanup(self.node.reload, self.example(1))
         self.node.reload({"services": [*self.example(1)["services"], *ranges]})
         with self.clients() as arrivals, self.filtered(self.one, f"{match} meta l4proto tcp drop"):

@@ -85,6 +85,26 @@ static void ejected_server_keeps_udp_and_its_share_goes_by_weight(void **state)
 	assert_in_range(counts[3], 200, 400);
 }
 
+/* Of so many flows, about seven would draw one. */
+static void tcp_leaves_the_probes_ports_free(void **state)
+{
+	const uint32_t source_be = htonl(BED_VIP);
+	uint16_t highest = 0;
+
+	(void)state;
+	service.sources_be = &source_be;
+	service.source_count = 1;
+	serve(BALANCING_MH, LB_FORWARD_FULLNAT, "1");
+	for (uint32_t i = 0; i < 15000; i++) {
+		const struct outcome syn = bed_request(bed, client(i), TCP_SYN);
+
+		assert_true(bed_is_forwarded(&syn));
+		if (syn.tuple.sport > highest)
+			highest = syn.tuple.sport;
+	}
+	assert_in_range(highest, LB_PROBE_PORT_FIRST - 100, LB_PROBE_PORT_FIRST - 1);
+}
+
 static bool is_cut_off(uint32_t n, const struct outcome *seen)
 {
 	const bool resets_client = bed_request(bed, client(n), TCP_ACK).action == LB_DIRECT_RESET;
@@ -366,6 +386,7 @@ int main(void)
 	    CASE(second_pass_at_the_turn_of_a_tick_is_no_repetition),
 	    CASE(late_answer_of_the_first_server_is_dropped),
 	    CASE(ejected_server_keeps_udp_and_its_share_goes_by_weight),
+	    CASE(tcp_leaves_the_probes_ports_free),
 	    CASE(one_server_has_the_role),
 	    CASE(writer_that_refuses_sends_no_client_to_its_backup),
 	    CASE(backup_is_the_last_resort),
