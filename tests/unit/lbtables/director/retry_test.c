@@ -254,12 +254,12 @@ static void eject_active_servers(void)
 }
 
 /* The first server is ejected, the second closed, and the third a backup. Returns the one that gets a new client. */
-static uint32_t successor(uint8_t scheduler, uint32_t flags, uint8_t backup_state)
+static uint32_t successor(uint32_t scheduler, uint32_t flags, uint8_t backup_state)
 {
 	uint32_t first;
 
 	service.options.flags = flags;
-	serve(scheduler, LB_FORWARD_FULLNAT, "111");
+	serve((uint8_t)scheduler, LB_FORWARD_FULLNAT, "111");
 	servers[2].state = LB_SERVER_CLOSED;
 	servers[3].state = backup_state;
 	servers[3].backup = true;
@@ -274,7 +274,7 @@ static uint32_t successor(uint8_t scheduler, uint32_t flags, uint8_t backup_stat
 static void backup_or_closed_server_takes_over_before_the_apply(void **state)
 {
 	(void)state;
-	for (uint8_t scheduler = 0; scheduler <= BALANCING_FO; scheduler++) {
+	for (uint32_t scheduler = 0; scheduler <= BALANCING_FO; scheduler++) {
 		assert_int_equal(successor(scheduler, 0, LB_SERVER_ACTIVE), 3);
 		assert_int_equal(successor(scheduler, 0, LB_SERVER_FAILED), 2);
 		assert_int_equal(successor(scheduler, LB_POOL_RESETS, LB_SERVER_ACTIVE), 1);
