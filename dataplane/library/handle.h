@@ -58,8 +58,8 @@ struct fairlead {
 	struct library_changes changes;
 	struct mesh *spare; /* a copy of committed, for the next change; may be NULL */
 	bool has_small_rings, outliers_are_stale;
-	uint64_t outliers_due_ms; /* after a partial write they follow at once, but only once a second */
-	size_t saved_room;        /* bytes that saved.c may still append */
+	struct pace outliers_pace; /* at which they follow partial writes */
+	size_t saved_room;         /* bytes that saved.c may still append */
 
 	struct error error;
 	struct dp_plan results[LIBRARY_RESULTS]; /* what the last fairlead_*_get has lent */

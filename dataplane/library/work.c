@@ -152,9 +152,10 @@ int fairlead_work(struct fairlead *lb)
 	library_enter(lb);
 	if ((lb->addresses >= 0 && host_watch_drain(lb->addresses)) || lb->addresses_unread)
 		errors[0].code = library_read_addresses(lb, &errors[0]);
-	if (lb->outliers_are_stale && dp_now_ms() >= lb->outliers_due_ms) {
-		lb->outliers_due_ms = dp_now_ms() + WORK_MS;
+	if (lb->outliers_are_stale && !pace_left_ms(&lb->outliers_pace)) {
+		pace_begin(&lb->outliers_pace);
 		library_follow_outliers(lb);
+		pace_end(&lb->outliers_pace, lb->outliers_are_stale);
 	}
 	if (lb->agent)
 		library_agent->work(lb);

@@ -251,6 +251,17 @@ class StaticTest(SeveralFailingServers, unittest.TestCase):
             self.test_probes_pass_a_filter_for_the_traffics_ports()
         self.node.reload(self.mesh, WAIT_S)
 
+    def test_server_is_killed_just_after_two_verdicts(self):
+        second = self.mesh["services"][0]["backends"][1]
+        for _ in range(2):
+            with self.changed(backends=[second]):
+                pass
+            self.wait_states(active=2)
+            time.sleep(0.15)  # a look of the watcher
+        with self.clients() as arrivals:
+            self.kill_and_restart(self.one, 1)
+        self.judge(arrivals, refuses=True)
+
     def test_firewall_rejects(self):
         with self.clients() as arrivals, self.filtered(self.one, f"tcp dport {HTTP} tcp flags syn reject"):
             self.wait_out("ejected", "failed")
