@@ -489,8 +489,7 @@ struct lb_pick {
 	uint32_t now;
 	uint8_t resort; /* enum lb_resort */
 	bool is_retry;
-	bool is_spent; /* the handshake has met silence, and has no retry left */
-	bool passed;   /* a server was ejected or avoided */
+	bool passed; /* a server was ejected or avoided */
 	uint8_t scheduler;
 	bool full;           /* a server was at its limit */
 	bool unlimited;      /* limits do not apply */

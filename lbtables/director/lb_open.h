@@ -40,7 +40,6 @@ lb_inline void lb_open_reset(struct lb_directed *d)
 	d->last = 0;
 	d->pick.avoided = 0;
 	d->pick.is_retry = false;
-	d->pick.is_spent = false;
 	d->pick.is_last_resort = false;
 }
 
@@ -387,6 +386,10 @@ lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d
 	if (lb_open_adopts(d) && !d->placed && lb_open_awaits_copy(env, d))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	action = lb_open_choose(env, d);
-	return action == LB_DIRECT_OPEN ? lb_open_picked(env, hook, d) : action;
+	if (action != LB_DIRECT_OPEN)
+		return action;
+	if (d->pick.is_last_resort && lb_retry_is_spent(env, hook, d))
+		return lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_PORT_UNREACHABLE, LB_REASON_SERVERS_FULL);
+	return lb_open_picked(env, hook, d);
 }
 #endif

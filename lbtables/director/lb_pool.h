@@ -232,7 +232,7 @@ lb_inline uint32_t lb_pool_resort_to(struct lb_env *env, struct lb_pick *pick, u
  * For a SYN that lb_pool_schedule has found no server for, because some are ejected. 0: there is none.
  *
  *   the active servers   the SYN goes to
- *   are full             an ejected one, which may be back or only slow, until the handshake has spent its retries
+ *   are full             an ejected one, which may be back or only slow
  *   are all ejected      a backup or else a closed server, which the daemon is about to call in; else an ejected one
  */
 lb_cold uint32_t lb_pool_last_resort(struct lb_env *env, struct lb_pick *pick, uint64_t hash)
@@ -253,8 +253,6 @@ lb_cold uint32_t lb_pool_last_resort(struct lb_env *env, struct lb_pick *pick, u
 		if (lb_pool_resort_to(env, pick, LB_RESORT_CLOSED, members, hash))
 			return pick->server;
 	}
-	if (pick->full && pick->is_spent)
-		return 0;
 	return lb_pool_resort_to(env, pick, LB_RESORT_EJECTED, members, hash);
 }
 

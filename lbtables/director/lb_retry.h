@@ -128,6 +128,22 @@ lb_inline bool lb_retry_is_allowed(struct lb_env *env, uint64_t word, uint32_t h
 }
 
 /*
+ * For a SYN without a flow, for which only the ejected d->pick.server has room. 1: its handshake has waited long enough. The
+ * history decides, because XDP has ended the flow by the time that it leaves the refusal to tc.
+ */
+lb_cold int lb_retry_is_spent(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
+{
+	uint32_t history;
+
+	if (!env || !d || !d->pick.full || d->pick.is_retry)
+		return 0;
+	if (!d->segment.numbers.flags && !lb_segment_read(env, hook, &d->segment))
+		return 0;
+	history = lb_history_find(env, d);
+	return history && !lb_retry_is_allowed(env, d->flow.conn.word | d->pick.server << 16, history);
+}
+
+/*
  * Looks for a server other than d->flow's and the earlier one, with these of enum lb_resort. It marks d->flow's as one that has
  * just failed. 1: there is one, and d->pick is ready for the scheduler.
  */
@@ -335,8 +351,7 @@ lb_cold int lb_retry_judge(struct lb_env *env, struct lb_directed *d)
 	leaves = lb_retry_leaves(d, LB_ONCE(server->state), d->history);
 	if (leaves) /* the new flow is this tick's, or tc could take the same frame for another retry */
 		d->now = now;
-	d->pick.is_spent = !lb_retry_is_allowed(env, d->flow.conn.word, d->history);
-	if ((d->flow.conn.word & LB_CONN_ANSWERED) || d->pick.is_spent)
+	if ((d->flow.conn.word & LB_CONN_ANSWERED) || !lb_retry_is_allowed(env, d->flow.conn.word, d->history))
 		return leaves ? LB_RETRY_LEAVES : LB_RETRY_STAYS;
 	if (!leaves && (!is_repeated || (d->flow.conn.word & LB_CONN_RESET)))
 		return LB_RETRY_STAYS;

@@ -238,6 +238,7 @@ static void client_waits_for_an_ejected_server_only_while_it_has_retries(void **
 	for (int syns = 0; syns <= LB_RETRIES_DEFAULT; syns++)
 		assert_int_equal(server_after_a_tick(), 1);
 	assert_int_equal(server_after_a_tick(), 0);
+	assert_int_equal(server_of(client(1), TCP_SYN), 0); /* from XDP to tc */
 
 	serve_without_room(LB_SERVER_ACTIVE);
 	assert_int_equal(server_after_a_tick(), 1);
