@@ -572,6 +572,7 @@ int outliers_open(const struct outliers_options *options, struct outliers **out)
 		return -ENOMEM;
 	*o = (struct outliers){.options = *options, .report_is_stale = true, .events = epoll_create1(EPOLL_CLOEXEC), .timer = -1};
 	o->probes = (struct probes){.watched = &o->now, .inside = options->inside, .events = o->events, .taps = {{-1, -1}}};
+	o->probes.sequence = arc4random();
 	o->rounds = (struct rounds){.ops = options->ops, .dp = options->dp};
 	if (o->events >= 0)
 		o->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);

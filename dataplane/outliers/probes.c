@@ -43,7 +43,7 @@ static void begin_probe(struct probes *p, const struct dp_view *view, struct wat
 				   .source = w->source,
 				   .needs_program = w->rule.may_hang,
 				   .timeout_ms = w->is_closed ? OUTLIER_DEFAULT_RETRIAL_MS : outlier_probe_ms(&w->rule, w->policy),
-				   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = arc4random()},
+				   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = p->sequence},
 				   .taps = &p->taps};
 	if (view && !w->rule.may_hang)
 		w->probe->raw.source_port = watched_raw_port(w, view, p->turn);

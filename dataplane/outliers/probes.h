@@ -7,9 +7,10 @@
 struct probes {
 	const struct watched_list *watched;
 	const struct outliers_inside *inside;
-	int events;    /* the caller's epoll set */
-	size_t count;  /* of those that run */
-	uint32_t turn; /* for the source ports: two services' probes of one server must not share one */
+	int events;        /* the caller's epoll set */
+	size_t count;      /* of those that run */
+	uint32_t turn;     /* for the source ports: two services' probes of one server must not share one */
+	uint32_t sequence; /* of all raw SYNs, because an earlier one's half-open socket answers no other number */
 	struct raw_taps taps;
 	bool has_probed; /* since probes_close_idle_taps */
 };
