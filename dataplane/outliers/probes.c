@@ -47,6 +47,8 @@ static void begin_probe(struct probes *p, const struct dp_view *view, struct wat
 				   .taps = &p->taps};
 	if (view && !w->rule.may_hang)
 		w->probe->raw.source_port = watched_raw_port(w, view, p->turn);
+	if (ip_address_is_set(w->source.announced)) /* without that port it leaves from the node's address */
+		w->policy.doubts_probes = !w->probe->raw.source_port;
 	if (view && w->source.is_for_fullnat)
 		w->probe->source_port = watched_free_port(view, w->source.address, p->turn);
 	p->turn++;
