@@ -118,7 +118,9 @@ struct outlier_counts watched_count(struct watched *w, const struct dp_view *vie
 	if (w->policy.is_default && dp_view_tables(view)->director.servers[w->id].forward == LB_FORWARD_LOCAL)
 		now.attempts = now.answered + now.refused + now.unanswered; /* without those of one-way flows (lb_listener.h) */
 	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused, now.completed, false, now.retries};
-	if (!had_totals || now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
+	if (!had_totals) /* a new server may have failed a client before this first look */
+		return (struct outlier_counts){.retries = watched_has_just_failed(w, view)};
+	if (now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
 		return (struct outlier_counts){0};
 	return (struct outlier_counts){.attempts = now.attempts - before.attempts,
 				       .answered = now.answered - before.answered,
