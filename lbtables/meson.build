@@ -5,7 +5,7 @@ lbtables = static_library('lbtables', 'announce/announce.c', 'announce/election.
   'write/policies.c', 'director/director.c', 'director/filters.c', 'director/leases.c', 'director/lb_director_tables.c', 'director/merge.c', 'director/pool_plan.c', 'director/roles.c', 'director/sweep.c', 'director/usage.c',
   'copies/export.c', 'copies/import.c', 'copies/notes.c', 'copies/record.c',
   'loans/borrow.c', 'loans/doubt.c', 'loans/loans.c', 'loans/survey.c',
-  'write/frontends.c', 'rules/outlier.c', 'rules/outlier_quota.c', 'rules/own_ports.c', 'rules/server_options.c', 'rules/shares.c', 'write/tables_frontends.c', 'write/address6.c', 'write/tables6.c',
+  'write/frontends.c', 'rules/outlier.c', 'rules/outlier_quota.c', 'rules/overload.c', 'rules/own_ports.c', 'rules/server_options.c', 'rules/shares.c', 'write/tables_frontends.c', 'write/address6.c', 'write/tables6.c',
   dependencies: m_dep)
 lbtables_dep = declare_dependency(link_with: lbtables,
   dependencies: m_dep)

@@ -63,6 +63,18 @@ static bool ejects_by_default(const struct dp_service *s, uint32_t serving)
 	return s->balancing.scheduler != BALANCING_FO || !(s->server_options.flags & LB_POOL_RESETS);
 }
 
+/* With fo, one server takes all. */
+static uint32_t serving_in_tier(const struct dp_service *s, uint32_t tier)
+{
+	uint32_t count = 0;
+
+	if (s->balancing.scheduler == BALANCING_FO)
+		return 1;
+	for (uint32_t i = 0; i < s->server_count; i++)
+		count += server_serves(&s->servers[i]) && director_tier(&s->servers[i]) == tier;
+	return count;
+}
+
 /* single_ports: those of target.ports, from the first on, that are no range's. A closed port of a range says nothing. */
 static void add_server(struct outliers *outliers, const struct dp_mesh *mesh, const struct dp_service *s,
 		       const struct director_server *server, struct outlier_target target, size_t single_ports)
@@ -78,13 +90,14 @@ static void add_server(struct outliers *outliers, const struct dp_mesh *mesh, co
 	}
 	if (single_ports && ejects_by_default(s, target.serving)) {
 		target.port_count = single_ports;
-		target.policy = (struct outlier_policy){.after = OUTLIER_DEFAULT_AFTER,
-							.base_ms = OUTLIER_DEFAULT_PAUSE_MS,
-							.is_default = true,
-							.doubts_probes = server->forward != LB_FORWARD_FULLNAT};
+		target.policy = (struct outlier_policy){
+		    .after = OUTLIER_DEFAULT_AFTER, .base_ms = OUTLIER_DEFAULT_PAUSE_MS, .is_default = true};
 	}
-	if (target.policy.after) /* else it is never probed */
+	if (target.policy.after) { /* else it is never probed */
+		target.policy.doubts_probes = server->forward != LB_FORWARD_FULLNAT;
+		target.policy.finds_overload = true;
 		target.source = outlier_source_choose(mesh, s, target.address, server->forward);
+	}
 	(void)outliers_add(outliers, &target);
 }
 
@@ -92,6 +105,7 @@ static void add_backends(struct outliers *outliers, const struct dp_mesh *mesh, 
 			 struct outlier_target service, size_t single_ports)
 {
 	const uint32_t tier = last_tier(s);
+	const uint32_t primaries = serving_in_tier(s, 0);
 
 	for (uint32_t i = 0; i < s->server_count; i++)
 		service.serving += server_serves(&s->servers[i]) && director_tier(&s->servers[i]) <= tier;
@@ -99,6 +113,7 @@ static void add_backends(struct outliers *outliers, const struct dp_mesh *mesh, 
 		service.serving += dp_backend_serves(&s->backends[i]);
 	for (uint32_t i = 0; i < s->server_count; i++) {
 		service.serves = server_serves(&s->servers[i]) && director_tier(&s->servers[i]) <= tier;
+		service.serving_in_tier = s->servers[i].backup ? serving_in_tier(s, director_tier(&s->servers[i])) : primaries;
 		if (s->servers[i].forward < LB_FORWARD_DR) /* else the node sees no replies */
 			add_server(outliers, mesh, s, &s->servers[i], service, single_ports);
 	}

@@ -13,6 +13,7 @@
 #include "dataplane/clock.h"
 #include "dataplane/outliers/probes.h"
 #include "dataplane/outliers/rounds.h"
+#include "dataplane/outliers/spares.h"
 #include "dataplane/outliers/states.h"
 #include "dataplane/outliers/watched.h"
 #include "lbtables/array.h"
@@ -117,7 +118,9 @@ static bool is_due(const struct outliers *o, const struct watched *w, bool is_su
 		return w->policy.after || is_surveyed;
 	if (place < LOOKED_MAX || (w->id && !w->has_totals) || w->rule.state != OUTLIER_WELL || w->rule.is_in_doubt)
 		return true;
-	return w->rule.attempts >= w->policy.after || (o->view && watched_has_just_failed(w, o->view));
+	if (w->rule.attempts >= w->policy.after || overload_has_debt(&w->rule.overload))
+		return true;
+	return o->view && watched_has_just_failed(w, o->view);
 }
 
 static void look(struct outliers *o, int64_t now_ms)
@@ -285,7 +288,10 @@ static const char *why_not_ejected(const struct outliers *o, const struct watche
 
 static void log_change(struct outliers *o, struct watched *w, enum outlier_result cause)
 {
-	if (cause && w->rule.ejected && !w->row.ejected && w->policy.is_default)
+	if (cause && w->rule.ejected && !w->row.ejected && overload_keeps_out(&w->rule.overload, (int64_t)dp_now_ms()))
+		say(o, w, "keeps dropping new connections, perhaps by overload; ejected with a backoff of %u s",
+		    w->rule.overload.backoff_ms / 1000);
+	else if (cause && w->rule.ejected && !w->row.ejected && w->policy.is_default)
 		say(o, w, "%s; ejected until it accepts them", outlier_cause_text(cause));
 	else if (cause && w->rule.ejected && (!w->row.ejected || w->logged_level != w->rule.level))
 		say(o, w, "%s; %s for %u s", outlier_cause_text(cause), w->row.ejected ? "it stays ejected" : "ejected",
@@ -458,6 +464,7 @@ int outliers_add(struct outliers *o, const struct outlier_target *t)
 	    .serves = t->serves,
 	    .is_closed = t->is_closed && t->policy.is_default,
 	    .serving = t->serving,
+	    .serving_in_tier = t->serving_in_tier,
 	    .ports = calloc(t->port_count + 1, sizeof(*w.ports)),
 	    .port_count = t->port_count,
 	    .rule.ejected = t->ejected,
@@ -557,6 +564,7 @@ int outliers_commit(struct outliers *o)
 	o->now = o->next;
 	o->next = (struct watched_list){0};
 	set_period(o, any_option ? LOOK_MS : o->now.count ? SURVEY_MS : 0);
+	spares_mark(&o->now, (int64_t)dp_now_ms());
 	conclude(o);
 	return 0;
 }

@@ -55,12 +55,13 @@ struct outlier_target {
 	const uint16_t *ports;        /* the TCP ports to probe; none: it is judged from inside */
 	size_t port_count;
 	struct outlier_policy policy;
-	bool is_counted_inside; /* it is on an overlay network */
-	bool has_ipv6;          /* it may listen on IPv6 alone, which only a look inside shows */
-	bool serves;            /* false: it gets no new connections anyway */
-	bool is_closed;         /* it has failed its check, but gets the retries that all others refuse */
-	uint32_t serving;       /* of its service, without leader_ejects */
-	bool ejected;           /* with leader_ejects */
+	bool is_counted_inside;   /* it is on an overlay network */
+	bool has_ipv6;            /* it may listen on IPv6 alone, which only a look inside shows */
+	bool serves;              /* false: it gets no new connections anyway */
+	bool is_closed;           /* it has failed its check, but gets the retries that all others refuse */
+	uint32_t serving;         /* of its service, without leader_ejects */
+	uint32_t serving_in_tier; /* of a server */
+	bool ejected;             /* with leader_ejects */
 };
 /* Replaces the backends: add each, then commit. Those that stay keep their state. After -ENOMEM from either, commit
  * leaves the previous ones in place. */

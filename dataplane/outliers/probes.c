@@ -5,9 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dataplane/outliers/spares.h"
+
 enum {
 	PROBES_MAX = LB_PROBE_PORTS,
-	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead backends */
+	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead or overloaded backends */
 	DOUBTED_MAX = 16,  /* other servers that one failure puts in doubt; each of those that fails does so again */
 	ANSWERS_MAX = 256, /* that one call reads from the taps */
 	STAND_IN_MS = 2 * (OUTLIER_DEFAULT_PAUSE_MS + OUTLIER_DEFAULT_RETRIAL_MS),
@@ -31,7 +33,7 @@ static int probe_inside(const struct probes *p, const struct watched *w)
 /* Only a socket can reach the program. */
 static void begin_probe(struct probes *p, const struct dp_view *view, struct watched *w)
 {
-	const size_t most = w->rule.state == OUTLIER_SUSPECT ? PROBES_MAX : RETRIALS_MAX;
+	const size_t most = w->rule.state == OUTLIER_SUSPECT && !w->rule.may_be_overloaded ? PROBES_MAX : RETRIALS_MAX;
 
 	if (p->count >= most || !ip_address_is_set(w->dialled))
 		return;
@@ -79,6 +81,8 @@ static int probe_ports(struct probes *p, const struct dp_view *view, struct watc
 	if (!w->probe)
 		return -EAGAIN;
 	result = outlier_probe_work(w->probe, w->ports, w->port_count, p->events, now_ms);
+	if (result == OUTLIER_ACCEPTS && now_ms - (w->probe->ends_ms - w->probe->timeout_ms) <= OVERLOAD_PATIENCE_MS)
+		w->rule.overload.is_near = true;
 	if (result != -EINPROGRESS)
 		probes_end(p, w);
 	return result == OUTLIER_REFUSES && w->has_ipv6 ? probe_inside(p, w) : result;
@@ -116,6 +120,8 @@ static void retry_others(struct probes *p, const struct dp_view *view, const str
 {
 	for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++) {
 		if (!w->row.ejected || !outlier_fails(&w->rule) || strcmp(w->row.service, failed->row.service) != 0)
+			continue;
+		if (overload_keeps_out(&w->rule.overload, now_ms))
 			continue;
 		probes_end(p, w);
 		w->rule.state = OUTLIER_RETRIAL;
@@ -155,7 +161,11 @@ void probes_work(struct probes *p, const struct dp_view *view, bool begins, int6
 			probes_ask_closed(p, view, w, now_ms);
 		else if (begins || w->probe)
 			probe(p, view, w, now_ms);
-		if (has_failed || !outlier_fails(&w->rule) || !w->policy.is_default)
+		w->has_begun_to_fail = !has_failed && outlier_fails(&w->rule);
+	}
+	spares_mark(p->watched, now_ms);
+	for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++) {
+		if (!w->has_begun_to_fail || !w->policy.is_default)
 			continue;
 		retry_others(p, view, w, now_ms);
 		doubt_others(p, view, w);

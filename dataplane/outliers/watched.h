@@ -17,13 +17,14 @@ struct watched {
 	struct outlier_row row; /* first: lists are sorted and searched by it */
 	struct outlier_policy policy;
 	bool is_server, is_counted_inside, has_ipv6, serves, is_closed;
-	uint32_t serving, tier;
+	uint32_t serving, tier, serving_in_tier;
 	uint16_t *ports;
 	size_t port_count;
 
 	struct outlier rule;
 	struct outlier_quota quota;
-	bool claimed; /* as the caller knows it */
+	bool claimed;           /* as the caller knows it */
+	bool has_begun_to_fail; /* within probes_work */
 	struct stand_in stand_in;
 	uint32_t logged_level;
 	struct outlier_probe *probe; /* NULL: none runs */

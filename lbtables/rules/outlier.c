@@ -19,6 +19,8 @@ static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests
 	o->is_in_doubt = false;
 	o->attempts = o->refused = o->retries = o->mute = 0;
 	o->until_ms = rests_until_ms;
+	o->overload.out_until_ms = 0;
+	overload_forgive(&o->overload);
 }
 
 /* OUTLIER_ACCEPTS: there are not enough failures in a row. */
@@ -65,8 +67,12 @@ static void mark(struct outlier *o, struct outlier_counts counts, int64_t now_ms
 /* With the option, an ejected backend serves its time, whatever it answers to stragglers. */
 static bool has_recovered(const struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)
 {
+	if (policy.is_default && policy.doubts_probes && now_ms - o->since_ms >= OUTLIER_DOUBT_MS)
+		return true;
+	if (overload_keeps_out(&o->overload, now_ms))
+		return false;
 	if (policy.is_default)
-		return counts.answered || (policy.doubts_probes && now_ms - o->since_ms >= OUTLIER_DOUBT_MS);
+		return counts.answered;
 	return (o->cause == OUTLIER_HANGS ? counts.has_data : counts.answered) && !o->ejected;
 }
 
@@ -90,9 +96,11 @@ void outlier_observe(struct outlier *o, struct outlier_policy policy, struct out
 		return;
 	}
 	if (outlier_fails(o)) {
+		if (o->cause == OUTLIER_IGNORES)
+			overload_strain(&o->overload, now_ms);
 		if (has_recovered(o, policy, counts, now_ms))
 			clear(o, policy, policy.is_default ? now_ms : now_ms + OUTLIER_REST_MS, now_ms);
-		else if (now_ms >= o->until_ms)
+		else if (now_ms >= o->until_ms && !overload_keeps_out(&o->overload, now_ms))
 			o->state = OUTLIER_RETRIAL;
 		return;
 	}
@@ -103,14 +111,26 @@ void outlier_observe(struct outlier *o, struct outlier_policy policy, struct out
 		o->is_in_doubt = false;
 	o->state = has_failed_clients || o->is_in_doubt ? OUTLIER_SUSPECT : OUTLIER_WELL;
 	o->may_hang = !policy.is_default && is_mute(o, policy.after, counts, now_ms) && o->state == OUTLIER_WELL;
-	if (o->may_hang)
+	if (policy.finds_overload)
+		overload_observe(&o->overload, counts.attempts, counts.answered + counts.refused, now_ms);
+	o->may_be_overloaded = o->state == OUTLIER_WELL && !o->may_hang && overload_wants_probe(&o->overload, now_ms);
+	if (o->may_hang || o->may_be_overloaded)
 		o->state = OUTLIER_SUSPECT;
+}
+
+static uint32_t suspect_probe_ms(const struct outlier *o)
+{
+	if (o->may_hang)
+		return OUTLIER_RETRIAL_MS;
+	if (o->may_be_overloaded && o->overload.has_lost_probe && !o->overload.is_near) /* it may only be distant */
+		return OUTLIER_DEFAULT_RETRIAL_MS;
+	return OUTLIER_PROBE_MS;
 }
 
 uint32_t outlier_probe_ms(const struct outlier *o, struct outlier_policy policy)
 {
 	if (o->state == OUTLIER_SUSPECT)
-		return o->may_hang ? OUTLIER_RETRIAL_MS : OUTLIER_PROBE_MS;
+		return suspect_probe_ms(o);
 	if (o->state != OUTLIER_RETRIAL)
 		return 0;
 	return policy.is_default ? OUTLIER_DEFAULT_RETRIAL_MS : OUTLIER_RETRIAL_MS;
@@ -122,10 +142,37 @@ static bool ends_doubt(struct outlier_policy policy, enum outlier_result result)
 	return result == OUTLIER_ACCEPTS || (result == OUTLIER_IGNORES && policy.doubts_probes);
 }
 
+static void fail(struct outlier *o, enum outlier_result cause, int64_t now_ms)
+{
+	if (!outlier_fails(o))
+		o->since_ms = now_ms;
+	o->state = OUTLIER_FAILING;
+	o->cause = cause;
+	o->is_in_doubt = false;
+	o->may_be_overloaded = false;
+}
+
+/* These probes bring no rest, or a flood that causes them would hide a real failure. */
+static void judge_overload(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms)
+{
+	o->state = OUTLIER_WELL;
+	if (result == OUTLIER_ACCEPTS) {
+		overload_forgive(&o->overload);
+	} else if (overload_lose_probe(&o->overload, policy.doubts_probes, now_ms)) {
+		fail(o, OUTLIER_IGNORES, now_ms);
+		o->until_ms = now_ms;
+		overload_back_off(&o->overload, true, now_ms);
+	}
+}
+
 void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms)
 {
 	if (!outlier_probe_ms(o, policy))
 		return;
+	if (o->may_be_overloaded && result != OUTLIER_REFUSES) {
+		judge_overload(o, policy, result, now_ms);
+		return;
+	}
 	if (o->is_in_doubt && ends_doubt(policy, result)) { /* without a rest, because this server may restart next */
 		o->state = OUTLIER_WELL;
 		o->is_in_doubt = false;
@@ -135,11 +182,9 @@ void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlie
 		clear(o, policy, outlier_fails(o) ? now_ms : now_ms + OUTLIER_REST_MS, now_ms);
 		return;
 	}
-	if (!outlier_fails(o))
-		o->since_ms = now_ms;
-	o->state = OUTLIER_FAILING;
-	o->is_in_doubt = false;
-	o->cause = result;
+	if (!outlier_fails(o) && result == OUTLIER_IGNORES && policy.is_default)
+		overload_back_off(&o->overload, false, now_ms);
+	fail(o, result, now_ms);
 	o->level += o->level < (policy.is_default ? 1U : OUTLIER_LEVEL_MAX);
 	o->until_ms = now_ms + (int64_t)o->level * policy.base_ms;
 }

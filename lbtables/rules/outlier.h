@@ -17,11 +17,15 @@
  * ejection lasts until a probe passes, and no probe reaches the server's program. Servers often fail together, and a client has
  * few retries. So a failure also puts the service's other servers *in doubt*, until each has answered a client or a probe.
  *
+ * overload.h adds the servers that drop only some SYNs, under either policy.
+ *
  * Other backends get no probes and no ejection: the counts alone mark one as failing, for the live page.
  */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "lbtables/rules/overload.h"
 
 enum {
 	OUTLIER_PATIENCE_MS = 200,         /* for a SYN-ACK, before a SYN counts as ignored */
@@ -45,6 +49,7 @@ struct outlier_policy {
 	uint32_t after, base_ms;
 	bool is_default;
 	bool doubts_probes; /* the server may turn them away, and yet accept clients */
+	bool finds_overload;
 };
 
 /* TCP handshakes since the previous look. */
@@ -74,6 +79,8 @@ struct outlier {
 	uint64_t mute;   /* connections completed since the last data */
 	int64_t mute_ms; /* from when they are suspect */
 	bool may_hang;   /* the kernel completes handshakes for a program that hangs, so the probe must reach the program */
+	struct overload overload;
+	bool may_be_overloaded; /* and that alone makes it a suspect */
 };
 
 void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms);

@@ -27,6 +27,7 @@ from lab.servers import HTTP
 IS_LONG = bool(os.environ.get("FL_LONG"))
 RATE = 1000 if IS_LONG else 200
 LONGEST_WAIT_S, NOTICE_S, TAKEOVER_S = 3.5, 0.2, 1.5
+PROBE_PORTS = 32
 HAPROXY_PORT = 8080
 HAPROXY_CONF = """global
     nbthread 1
@@ -424,7 +425,7 @@ class StaticIpv6ProxyTest(StaticTest):
     family, keys = staticmethod(twin), {"proxy_protocol": True}
 
 
-class ClusterTest(SeveralFailingServers, unittest.TestCase):
+class ClusterExample(Example):
     hosts = 3
 
     @classmethod
@@ -443,6 +444,8 @@ class ClusterTest(SeveralFailingServers, unittest.TestCase):
                          if host.daemon.running and announced(host).get(self.address, {}).get("state") == "holder"), None)
         return wait_for(holder, START_S, "a node holds the address")
 
+
+class ClusterTest(ClusterExample, SeveralFailingServers, unittest.TestCase):
     def test_server_admits_the_nodes_but_not_the_source(self):
         match = f"{'ip6' if ':' in self.address else 'ip'} saddr {self.address}"
         # The probes leave from ports 65504 to 65535. Only the last one is free at the source.
@@ -458,6 +461,39 @@ class ClusterTest(SeveralFailingServers, unittest.TestCase):
             self.assertEqual(self.states()[0], "ejected")
             self.assertIn("is ejected", self.serving_node().fairlead("doctor", check=False))
             self.assertEqual([each for each in arrivals.all if each.began > ejected and each.repeated_syn], [])
+        self.judge(arrivals)
+
+    def test_probes_whose_answers_are_lost_leave_no_handshake_in_the_way(self):
+        """The server keeps each such handshake for a minute, and would not accept another sequence number at that port."""
+        web = self.mesh["services"][0] | {"check": {"type": "none"}}
+        services = [web | {"name": f"web{port}", "ports": [{"published": port, "target": HTTP}]} for port in range(2000, 2010)]
+        neighbour = f"{self.address} dev eth0"
+        self.addCleanup(self.node.reload, self.mesh)
+        self.node.reload({"services": services})
+        self.wait_states(active=20)
+        with contextlib.ExitStack() as clients:
+            for service in services:
+                clients.enter_context(Arrivals(self.client, self.address, service["ports"][0]["published"], 10))
+            self.one.run(f"ip neigh replace {neighbour} lladdr 02:00:00:00:00:99 nud permanent")
+            try:
+                wait_for(lambda: len(self.one.output("ss -Htn state syn-recv 'dport >= :65504'").splitlines()) == PROBE_PORTS,
+                         WAIT_S, "the server has a handshake at each of the probes' ports")
+            finally:
+                self.one.run(f"ip neigh del {neighbour}")
+            self.wait_states(active=20)
+
+    def test_server_returns_although_no_probe_can_use_the_source(self):
+        web = self.mesh["services"][0] | {"check": {"type": "none"}}
+        covering = web | {"name": "covering", "ports": [{"published": "65400-65535"}], "backends": web["backends"][1:]}
+        self.addCleanup(self.node.reload, self.mesh)
+        self.node.reload({"services": [web, covering]})
+        self.wait_states(active=3)
+        with self.filtered(self.one, f"tcp dport {HTTP} {'ip6' if ':' in self.address else 'ip'} saddr != {self.address} drop"):
+            with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
+                self.kill(self.one)
+                self.wait_ejected(1, of=3)
+                self.start(self.one)
+                self.wait_states(active=3)
         self.judge(arrivals)
 
     def test_z_servers_restart_during_a_failover(self):

@@ -35,6 +35,7 @@ OTHER_UPLINKS = (
     "e2e/failover_local_test.ServersOnNodesXdpTest",
     "e2e/forged_handshakes_test.*TcTest",
     "e2e/overlay_test.OverlayByTc",
+    "e2e/overloaded_servers_test.ClusterTcIpv6Test",
     "e2e/own_clients_test.StaticTcTest",
     "e2e/proxy_bursts_test.TcTest",
     "e2e/proxy_differential_test.TcTest",
@@ -70,6 +71,7 @@ DPDK_AGAIN = (
     "e2e/dpdk_test.OwnDeviceQueuesTest",
     "e2e/growth_peers_test.ClusterDpdkTest",
     "e2e/ipv6_dpdk_test",
+    "e2e/overloaded_servers_test.ClusterDpdkTest",
     *(f"e2e/proxy_{name}_test.DpdkTest" for name in ("bursts", "differential", "protocol")),
 )
 
@@ -131,6 +133,8 @@ LONGER = (
     "e2e/ejection_test",  # balancing_test
     "e2e/empty_slots_test.EmptySlots.test_arrays_*",  # test_each_slot
     "e2e/failing_servers_test.*Ipv6*",  # ClusterTest
+    "e2e/failing_servers_test.ClusterTest.test_probes_whose_*",  # test_server_admits_the_nodes_but_not_the_source
+    "e2e/failing_servers_test.ClusterTest.test_server_returns_although_*",  # unit test outlier
     "e2e/failing_servers_test.StaticTest",  # ClusterTest, unit test director_retry
     "e2e/growth_peers_test.PairTest",  # ClusterTest, unit test growth
     "e2e/growth_peers_test.ReturnTest",  # upgrade_test
@@ -165,6 +169,7 @@ LONGER = (
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/overlay_swarm_test.IsolationTest",  # ReachTest, overlay_test
+    "e2e/overloaded_servers_test.*.test_long_*",  # test_slow_server_is_ejected_and_returns, unit test overload
     "e2e/own_clients_test.ClusterTest",  # StaticTest
     "e2e/own_ports_test",  # apply_test
     *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest

@@ -1,0 +1,152 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+README.md's three nodes before servers that accept connections more slowly than they come.
+tests/unit/lbtables/overload_test.c has the long histories.
+"""
+import contextlib
+import socket
+import threading
+import time
+import unittest
+
+from arrivals import Arrivals
+from dpdk_test import needs_dpdk
+from failing_servers_test import ClusterExample
+from premises import WAIT_S
+from support import any_address, make_socket, wait_for
+from lab.machine import twin
+from lab.members import START_S
+from lab.servers import HTTP
+
+RATE, SLOW_RATE, BACKLOG = 300, 30, 16
+BACKOFF = "keeps dropping new connections"
+IGNORED_MSS = 1000
+HEAD = b"HTTP/1.0 200 OK\r\nPadding: " + b"x" * 500 + b"\r\n\r\n"  # with the option eject, a short answer brings a probe of its own
+
+
+class ClusterTest(ClusterExample, unittest.TestCase):
+    @contextlib.contextmanager
+    def slow(self, server, rate=SLOW_RATE):
+        def answer(connection):
+            with connection, contextlib.suppress(OSError):
+                connection.settimeout(WAIT_S)
+                connection.recv(1000)
+                connection.sendall(HEAD + server.name.encode())
+
+        def accept():
+            while not is_over.wait(1 / rate):
+                with contextlib.suppress(OSError):
+                    threading.Thread(target=answer, args=(listener.accept()[0],)).start()
+        server.programs.stop()
+        is_over, thread = threading.Event(), threading.Thread(target=accept)
+        with make_socket(server, socket.SOCK_STREAM, HTTP, "::") as listener:
+            listener.listen(BACKLOG)
+            listener.settimeout(0.1)
+            thread.start()
+            try:
+                yield
+            finally:
+                is_over.set()
+                thread.join()
+
+    def use(self, **keys):
+        """A new name, because the node remembers a service's overloaded servers. No check, because the full queue would fail it."""
+        name = self._testMethodName[:40].replace("_", "")
+        self.node.reload({"services": [self.mesh["services"][0] | {"name": name, "check": {"type": "none"}} | keys]})
+        self.wait_served(self.address, port=self.port, within=START_S)
+        self.daemon = self.serving_node().daemon
+        self.log_began = len(self.daemon.log())
+
+    def log(self):
+        return self.daemon.log()[self.log_began:]
+
+    def arrive(self, seconds):
+        """Returns the share of the clients that have repeated a SYN."""
+        with Arrivals(self.client, self.address, self.port, RATE, count=seconds * RATE) as arrivals:
+            pass
+        repeated = sum(each.repeated_syn for each in arrivals.all)
+        print(f"{self.id()}: {repeated} of {len(arrivals.all)} clients repeated a SYN")
+        self.served_by = {each.result for each in arrivals.all}
+        return repeated / len(arrivals.all)
+
+    def assert_ejects_and_returns(self):
+        with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
+            with self.slow(self.one):
+                wait_for(lambda: BACKOFF in self.log(), WAIT_S, "the slow server is ejected")
+                time.sleep(1)  # for the apply
+                ejected = time.monotonic()
+                time.sleep(2)  # its queue would pass several probes
+                self.assertEqual([each for each in arrivals.all if each.began > ejected and each.result == "one"], [])
+            self.start(self.one)
+            self.wait_both_serve(arrivals)
+        self.assertEqual([each for each in arrivals.all if not each.connected], [])
+
+    def test_slow_server_is_ejected_and_returns(self):
+        self.use()
+        self.assert_ejects_and_returns()
+
+    def test_long_with_the_option_eject(self):
+        self.use(eject="on")
+        self.assert_ejects_and_returns()
+
+    def test_long_few_clients_wait(self):
+        for rate in (SLOW_RATE, 2):
+            with self.subTest(rate=rate), self.slow(self.one, rate):
+                self.use(eject="off", name=f"control{rate}")
+                control = self.arrive(10)
+                self.use(name=f"default{rate}")
+                self.assertLess(self.arrive(30), control / 2)
+                self.assertEqual(self.served_by, {"one", "two"})
+
+    def test_long_all_stay_if_all_are_slow(self):
+        with self.slow(self.one, 100), self.slow(self.two, 100):
+            self.use()
+            with Arrivals(self.client, self.address, self.port, RATE):
+                time.sleep(5)
+                for _ in range(10):
+                    self.assertEqual(self.states(), ["active"] * 2)
+                    time.sleep(0.5)
+
+    def test_long_overload_calls_in_no_backup(self):
+        primary, backup = self.mesh["services"][0]["backends"]
+        with self.slow(self.one, 150):
+            self.use(backends=[primary, backup | {"backup": True}])
+            self.arrive(6)
+        self.assertNotIn("ejected", self.log())
+
+    def test_long_backoff_ends_when_the_other_server_is_killed(self):
+        self.use()
+        with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
+            with self.slow(self.one):
+                wait_for(lambda: "backoff of 15 s" in self.log(), 3 * WAIT_S, "the backoff grows")
+            self.start(self.one)
+            self.kill(self.two)
+            wait_for(lambda: self.states() == ["active", "ejected"], 5, "the servers change places")
+        self.assertEqual([each for each in arrivals.all if not each.connected], [])
+
+    def test_long_syns_that_a_healthy_server_ignores_do_not_eject_it(self):
+        self.use()
+        options = [(socket.IPPROTO_TCP, socket.TCP_MAXSEG, IGNORED_MSS)]
+        with self.filtered(self.one, f"tcp option maxseg size {IGNORED_MSS} counter drop"), contextlib.ExitStack() as flood:
+            with Arrivals(self.client, self.address, self.port, 50):
+                for _ in range(800):
+                    made = flood.enter_context(make_socket(self.client, address=any_address(self.address), options=options))
+                    made.setblocking(False)
+                    made.connect_ex((self.address, self.port))
+                    time.sleep(0.005)
+            self.assertRegex(self.one.output("nft list table inet test"), r"counter packets \d{3}")
+        self.assertNotIn("ejected", self.log())
+
+
+class ClusterTcIpv6Test(ClusterTest):
+    mode, family = "tc", staticmethod(twin)
+
+
+@needs_dpdk
+class ClusterDpdkTest(ClusterTest):
+    mode = "dpdk"
+
+
+if __name__ == "__main__":
+    unittest.main()
