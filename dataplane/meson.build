@@ -36,7 +36,7 @@ dataplane = static_library('dataplane',
   'kernel/view/view.c', 'kernel/overlay/vip_counts.c', 'kernel/xdp.c', 'dpdk/driver.c', 'dpdk/process.c', 'dpdk/state.c', 'dpdk/status.c', bpf_skeletons,
   'self_test/bed.c', 'self_test/exchange.c', 'self_test/self_test.c', 'kernel/load/refusal.c', 'kernel/view/status.c',
   'outliers/counters.c', 'outliers/filter.c', 'outliers/outliers.c', 'outliers/probe.c', 'outliers/probes.c', 'outliers/report.c', 'outliers/rounds.c',
-  'outliers/background.c', 'outliers/raw_probe.c', 'outliers/source.c', 'outliers/spares.c', 'outliers/states.c',
+  'outliers/background.c', 'outliers/log.c', 'outliers/raw_probe.c', 'outliers/source.c', 'outliers/spares.c', 'outliers/states.c',
   c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
   dependencies: [maps_dep, xdp_dep, netlink_client_dep, inject_dep, capabilities_dep, cc.find_library('elf'), threads_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,

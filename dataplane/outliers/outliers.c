@@ -2,7 +2,6 @@
 #include "dataplane/outliers/outliers.h"
 
 #include <errno.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/param.h>
@@ -11,6 +10,7 @@
 #include <unistd.h>
 
 #include "dataplane/clock.h"
+#include "dataplane/outliers/log.h"
 #include "dataplane/outliers/probes.h"
 #include "dataplane/outliers/rounds.h"
 #include "dataplane/outliers/spares.h"
@@ -42,52 +42,8 @@ struct outliers {
 	bool has_new_backends; /* the tables may lack them until the apply */
 	bool is_aside;         /* in outliers_work_aside */
 	bool has_changed_aside;
-	char **deferred_lines;
-	size_t deferred_count;
+	struct outlier_log log;
 };
-
-/* A library's log must be called on its user's thread. Without memory the line is lost. */
-static void write_line(struct outliers *o, const char *line)
-{
-	char *copy;
-
-	if (!o->is_aside) {
-		o->options.log(o->options.context, line);
-		return;
-	}
-	copy = strdup(line);
-	if (copy && !ARRAY_ADD(o->deferred_lines, o->deferred_count, copy))
-		free(copy);
-}
-
-void outliers_log_deferred(struct outliers *o)
-{
-	for (size_t i = 0; i < o->deferred_count; i++) {
-		write_line(o, o->deferred_lines[i]);
-		free(o->deferred_lines[i]);
-	}
-	free((void *)o->deferred_lines);
-	o->deferred_lines = NULL;
-	o->deferred_count = 0;
-}
-
-__attribute__((format(printf, 3, 4))) static void say(struct outliers *o, const struct watched *w, const char *format, ...)
-{
-	char what[128], line[400];
-	va_list args;
-
-	if (!o->options.log || !w->policy.after)
-		return;
-	va_start(args, format);
-	vsnprintf(what, sizeof(what), format, args);
-	va_end(args);
-	snprintf(line, sizeof(line), "%s: %s %s %s", w->row.service,
-		 w->is_server      ? "server"
-		 : *w->row.task_id ? "task"
-				   : "backend",
-		 *w->row.task_id ? w->row.task_id : ip_endpoint_text(w->row.address, w->row.port).text, what);
-	write_line(o, line);
-}
 
 /* -- counters --------------------------------------------------------------------------------- */
 
@@ -189,7 +145,7 @@ static bool follow_stand_ins(struct outliers *o)
 		const bool is_able = now_ms < w->stand_in.until_ms;
 
 		if (is_able && !w->stand_in.is_able)
-			say(o, w, "accepts connections before its check has passed; it serves while all others refuse them");
+			outlier_log_stand_in(&o->log, w);
 		changed |= is_able != w->stand_in.is_able;
 		w->stand_in.is_able = is_able;
 		if (is_able && !w->serving)
@@ -275,34 +231,6 @@ static enum outlier_result cause_of(const struct outliers *o, const struct watch
 	return outlier_fails(&w->rule) && (decided || w->row.cause) ? w->rule.cause : OUTLIER_ACCEPTS;
 }
 
-static const char *why_not_ejected(const struct outliers *o, const struct watched *w)
-{
-	if (o->options.leader_ejects && !w->row.ejected)
-		return "asking the leader to eject it";
-	if (outlier_bears_no_load(&w->rule, w->policy))
-		return "not ejected, because it is the last one";
-	if (w->policy.is_default)
-		return "not ejected, because all others fail too";
-	return "not ejected, because at most half of the service may be";
-}
-
-static void log_change(struct outliers *o, struct watched *w, enum outlier_result cause)
-{
-	if (cause && w->rule.ejected && !w->row.ejected && overload_keeps_out(&w->rule.overload, (int64_t)dp_now_ms()))
-		say(o, w, "keeps dropping new connections, perhaps by overload; ejected with a backoff of %u s",
-		    w->rule.overload.backoff_ms / 1000);
-	else if (cause && w->rule.ejected && !w->row.ejected && w->policy.is_default)
-		say(o, w, "%s; ejected until it accepts them", outlier_cause_text(cause));
-	else if (cause && w->rule.ejected && (!w->row.ejected || w->logged_level != w->rule.level))
-		say(o, w, "%s; %s for %u s", outlier_cause_text(cause), w->row.ejected ? "it stays ejected" : "ejected",
-		    w->rule.level * (w->policy.base_ms / 1000));
-	else if (cause && !w->rule.ejected && (!w->row.cause || w->row.ejected))
-		say(o, w, "%s; %s", outlier_cause_text(cause), why_not_ejected(o, w));
-	else if (!cause && w->row.cause && w->serves)
-		say(o, w, "accepts connections again");
-	w->logged_level = w->rule.level;
-}
-
 static const struct outlier_row *row_at(const void *outliers, size_t i)
 {
 	return outliers_row(outliers, i);
@@ -331,7 +259,7 @@ static bool conclude(struct outliers *o)
 	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
 		const enum outlier_result cause = cause_of(o, w);
 
-		log_change(o, w, cause);
+		outlier_log_change(&o->log, w, cause);
 		changed |= w->claimed != outlier_quota_claims(&w->quota);
 		w->claimed = outlier_quota_claims(&w->quota);
 		if (cause == w->row.cause && w->rule.ejected == w->row.ejected)
@@ -374,9 +302,14 @@ bool outliers_work(struct outliers *o)
 
 void outliers_work_aside(struct outliers *o)
 {
-	o->is_aside = true;
+	o->is_aside = o->log.defers = true;
 	o->has_changed_aside |= work(o);
-	o->is_aside = false;
+	o->is_aside = o->log.defers = false;
+}
+
+void outliers_log_deferred(struct outliers *o)
+{
+	outlier_log_flush(&o->log);
 }
 
 bool outliers_has_default_policy(const struct outliers *o)
@@ -581,6 +514,7 @@ int outliers_open(const struct outliers_options *options, struct outliers **out)
 	*o = (struct outliers){.options = *options, .report_is_stale = true, .events = epoll_create1(EPOLL_CLOEXEC), .timer = -1};
 	o->probes = (struct probes){.watched = &o->now, .inside = options->inside, .events = o->events, .taps = {{-1, -1}}};
 	o->probes.sequence = arc4random();
+	o->log.options = &o->options;
 	o->rounds = (struct rounds){.ops = options->ops, .dp = options->dp};
 	if (o->events >= 0)
 		o->timer = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
