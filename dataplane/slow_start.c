@@ -2,8 +2,10 @@
 #include "dataplane/slow_start.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "dataplane/clock.h"
+#include "dataplane/outliers/filter.h"
 #include "lbtables/rules/ring.h"
 
 /* Of the service's servers, and then of its namespaces. NULL: that one takes no connections. */
@@ -22,7 +24,7 @@ static uint16_t *weight_at(const struct dp_service *s, uint32_t i, uint64_t *key
 	return dp_backend_serves(backend) ? &backend->weight : NULL;
 }
 
-static void ramp_service(struct ramps *ramps, struct dp_service *s, struct dp_plan *plan)
+static void ramp_service(struct ramps *ramps, const struct outliers *outliers, struct dp_service *s, struct dp_plan *plan)
 {
 	const uint32_t count = s->server_count + s->backend_count;
 	uint32_t *steps = dp_plan_take(plan, count, sizeof(*steps)), heaviest = 0;
@@ -38,6 +40,8 @@ static void ramp_service(struct ramps *ramps, struct dp_service *s, struct dp_pl
 		if (!weight)
 			continue;
 		steps[i] = ramps_step(ramps, key);
+		if (i < s->server_count && outliers_has_throttled(outliers))
+			steps[i] = MIN(steps[i], outliers_server_step(outliers, s, &s->servers[i]));
 		has_cold |= steps[i] < RAMP_STEPS;
 		if (*weight > heaviest)
 			heaviest = *weight;
@@ -52,12 +56,12 @@ static void ramp_service(struct ramps *ramps, struct dp_service *s, struct dp_pl
 	s->balancing.scheduler = ramp_scheduler(s->balancing.scheduler);
 }
 
-void slow_start_apply(struct ramps *ramps, struct dp_plan *plan)
+void slow_start_apply(struct ramps *ramps, const struct outliers *outliers, struct dp_plan *plan)
 {
 	ramps_begin(ramps, dp_now_ms());
 	for (uint32_t i = 0; i < plan->dp.service_count; i++)
-		if (plan->services[i].balancing.slow_start_s)
-			ramp_service(ramps, &plan->services[i], plan);
+		if (plan->services[i].balancing.slow_start_s || outliers_has_throttled(outliers))
+			ramp_service(ramps, outliers, &plan->services[i], plan);
 	ramps_end(ramps);
 }
 

@@ -5,7 +5,12 @@
 #include "dataplane/plan.h"
 #include "lbtables/rules/ramp.h"
 
-/* Lowers the weights of cold backends, in lists that the plan owns. Apply again at ramps->due_ms, by dp_now_ms. */
-void slow_start_apply(struct ramps *ramps, struct dp_plan *plan);
+struct outliers;
+
+/*
+ * Lowers the weights of cold backends and throttled servers, in lists that the plan owns. outliers may be NULL. Apply again at
+ * ramps->due_ms, by dp_now_ms.
+ */
+void slow_start_apply(struct ramps *ramps, const struct outliers *outliers, struct dp_plan *plan);
 bool slow_start_is_due(const struct ramps *ramps);
 #endif

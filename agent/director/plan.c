@@ -81,7 +81,7 @@ static const struct dp_service *plan_pools(struct director *d, struct dp_plan *p
 	}
 	mesh_parts_size_rings(pools, plan->dp.service_count, d->state->max_slots);
 	take_out_ejected(d, plan);
-	slow_start_apply(&d->ramps, plan);
+	slow_start_apply(&d->ramps, d->outliers, plan);
 	plan->services = all;
 	plan->dp.service_count = count;
 	plan->dp.directors = peers;

@@ -173,7 +173,7 @@ int library_write(struct fairlead *lb, const struct mesh *configured, struct err
 		memcpy(m.dp.key, lb->key, sizeof(m.dp.key));
 	library_drop_view(lb);
 	err = lb->outliers ? outliers_take_out(lb->outliers, &m) : 0;
-	slow_start_apply(&lb->ramps, &m);
+	slow_start_apply(&lb->ramps, lb->outliers, &m);
 	err = err ? error_set(error, err, "out of memory") : apply(lb, &m.dp, &applied, error);
 	if (!err && lb->outliers)
 		outliers_applied(lb->outliers);

@@ -63,13 +63,18 @@ static bool ejects_by_default(const struct dp_service *s, uint32_t serving)
 	return s->balancing.scheduler != BALANCING_FO || !(s->server_options.flags & LB_POOL_RESETS);
 }
 
-/* With fo, one server takes all. */
+/* The other schedulers follow the load by themselves, or promise a client its server. */
+static bool throttles(const struct balancing *options)
+{
+	if (options->affinity_s)
+		return false;
+	return options->scheduler == BALANCING_MH || options->scheduler == BALANCING_RR || options->scheduler == BALANCING_WRR;
+}
+
 static uint32_t serving_in_tier(const struct dp_service *s, uint32_t tier)
 {
 	uint32_t count = 0;
 
-	if (s->balancing.scheduler == BALANCING_FO)
-		return 1;
 	for (uint32_t i = 0; i < s->server_count; i++)
 		count += server_serves(&s->servers[i]) && director_tier(&s->servers[i]) == tier;
 	return count;
@@ -95,7 +100,7 @@ static void add_server(struct outliers *outliers, const struct dp_mesh *mesh, co
 	}
 	if (target.policy.after) { /* else it is never probed */
 		target.policy.doubts_probes = server->forward != LB_FORWARD_FULLNAT;
-		target.policy.finds_overload = true;
+		target.policy.finds_overload = throttles(&s->balancing);
 		target.source = outlier_source_choose(mesh, s, target.address, server->forward);
 	}
 	(void)outliers_add(outliers, &target);
@@ -182,6 +187,11 @@ void outliers_take_out_servers(const struct outliers *outliers, const struct dp_
 		    outliers_is_ejected(outliers, s->name, address_of(&servers[i]), ntohs(servers[i].port_be)))
 			servers[i].state = state;
 	call_stand_ins(outliers, s);
+}
+
+uint32_t outliers_server_step(const struct outliers *outliers, const struct dp_service *s, const struct director_server *server)
+{
+	return outliers_step(outliers, s->name, address_of(server), ntohs(server->port_be));
 }
 
 /* A draining backend keeps its TCP connections but loses its bound clients, and its node

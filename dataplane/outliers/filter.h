@@ -13,4 +13,6 @@ int outliers_take_out(struct outliers *outliers, struct dp_plan *plan);
 /* Its steps, for a caller that watches only servers. */
 int outliers_watch(struct outliers *outliers, const struct dp_mesh *mesh);
 void outliers_take_out_servers(const struct outliers *outliers, const struct dp_service *s);
+/* As outliers_step. */
+uint32_t outliers_server_step(const struct outliers *outliers, const struct dp_service *s, const struct director_server *server);
 #endif

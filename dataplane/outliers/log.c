@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/clock.h"
 #include "lbtables/array.h"
 
 /* Without memory a deferred line is lost. */
@@ -72,21 +71,28 @@ static const char *why_not_ejected(const struct outlier_log *log, const struct w
 	return "not ejected, because at most half of the service may be";
 }
 
+static void log_throttle(struct outlier_log *log, const struct watched *w)
+{
+	if (w->row.cause != OUTLIER_DROPS)
+		say(log, w, "%s, perhaps by overload; its weight is lowered until it keeps up", outlier_cause_text(OUTLIER_DROPS));
+}
+
 void outlier_log_change(struct outlier_log *log, struct watched *w, enum outlier_result cause)
 {
 	const bool is_ejected_now = cause && w->rule.ejected && !w->row.ejected;
 	const bool is_prolonged = cause && w->rule.ejected && !w->policy.is_default && w->logged_level != w->rule.level;
 
-	if (is_ejected_now && overload_keeps_out(&w->rule.overload, (int64_t)dp_now_ms()))
-		say(log, w, "keeps dropping new connections, perhaps by overload; ejected with a backoff of %u s",
-		    w->rule.overload.backoff_ms / 1000);
+	if (cause == OUTLIER_DROPS)
+		log_throttle(log, w);
 	else if (is_ejected_now && w->policy.is_default)
 		say(log, w, "%s; ejected until it accepts them", outlier_cause_text(cause));
 	else if (is_ejected_now || is_prolonged)
 		say(log, w, "%s; %s for %u s", outlier_cause_text(cause), w->row.ejected ? "it stays ejected" : "ejected",
 		    w->rule.level * (w->policy.base_ms / 1000));
-	else if (cause && !w->rule.ejected && (!w->row.cause || w->row.ejected))
+	else if (cause && !w->rule.ejected && (!w->row.cause || w->row.cause == OUTLIER_DROPS || w->row.ejected))
 		say(log, w, "%s; %s", outlier_cause_text(cause), why_not_ejected(log, w));
+	else if (!cause && w->row.cause == OUTLIER_DROPS && w->serves)
+		say(log, w, "has its full weight again");
 	else if (!cause && w->row.cause && w->serves)
 		say(log, w, "accepts connections again");
 	w->logged_level = w->rule.level;

@@ -42,6 +42,7 @@ struct outliers {
 	bool has_new_backends; /* the tables may lack them until the apply */
 	bool is_aside;         /* in outliers_work_aside */
 	bool has_changed_aside;
+	bool has_throttled;
 	struct outlier_log log;
 };
 
@@ -74,7 +75,7 @@ static bool is_due(const struct outliers *o, const struct watched *w, bool is_su
 		return w->policy.after || is_surveyed;
 	if (place < LOOKED_MAX || (w->id && !w->has_totals) || w->rule.state != OUTLIER_WELL || w->rule.is_in_doubt)
 		return true;
-	if (w->rule.attempts >= w->policy.after || overload_has_debt(&w->rule.overload))
+	if (w->rule.attempts >= w->policy.after || overload_has_debt(&w->rule.overload) || w->lost_steps)
 		return true;
 	return o->view && watched_has_just_failed(w, o->view);
 }
@@ -228,7 +229,9 @@ static enum outlier_result cause_of(const struct outliers *o, const struct watch
 	const bool decided =
 	    o->options.leader_ejects || !w->policy.after || w->quota.stage == OUTLIER_HELD || w->quota.stage == OUTLIER_DENIED;
 
-	return outlier_fails(&w->rule) && (decided || w->row.cause) ? w->rule.cause : OUTLIER_ACCEPTS;
+	if (!outlier_fails(&w->rule))
+		return w->rule.overload.lost_steps ? OUTLIER_DROPS : OUTLIER_ACCEPTS;
+	return decided || w->row.cause ? w->rule.cause : OUTLIER_ACCEPTS;
 }
 
 static const struct outlier_row *row_at(const void *outliers, size_t i)
@@ -256,12 +259,16 @@ static bool conclude(struct outliers *o)
 {
 	bool changed = !o->options.leader_ejects && grant(o);
 
+	o->has_throttled = false;
 	for (struct watched *w = o->now.at; w < o->now.at + o->now.count; w++) {
 		const enum outlier_result cause = cause_of(o, w);
 
 		outlier_log_change(&o->log, w, cause);
 		changed |= w->claimed != outlier_quota_claims(&w->quota);
 		w->claimed = outlier_quota_claims(&w->quota);
+		changed |= w->lost_steps != w->rule.overload.lost_steps;
+		w->lost_steps = w->rule.overload.lost_steps;
+		o->has_throttled |= w->lost_steps != 0;
 		if (cause == w->row.cause && w->rule.ejected == w->row.ejected)
 			continue;
 		changed |= o->options.leader_ejects || w->rule.ejected != w->row.ejected;
@@ -286,8 +293,10 @@ static bool work(struct outliers *o)
 
 	if (!probes_take_answers(&o->probes) && !looks && !o->probes.count)
 		return false;
-	if (looks)
+	if (looks) {
+		spares_mark(&o->now, now_ms);
 		look(o, now_ms);
+	}
 	probes_work(&o->probes, o->view, looks, now_ms);
 	return conclude(o);
 }
@@ -348,10 +357,26 @@ bool outliers_can_stand_in(const struct outliers *o, const char *service, struct
 
 bool outliers_overrule(const struct outliers *o, const char *service)
 {
-	for (size_t i = 0; o && i < o->now.count; i++)
-		if ((o->now.at[i].row.ejected || o->now.at[i].stand_in.is_able) && !strcmp(o->now.at[i].row.service, service))
+	for (size_t i = 0; o && i < o->now.count; i++) {
+		const struct watched *w = &o->now.at[i];
+
+		if ((w->row.ejected || w->stand_in.is_able || w->lost_steps) && !strcmp(w->row.service, service))
 			return true;
+	}
 	return false;
+}
+
+bool outliers_has_throttled(const struct outliers *o)
+{
+	return o && o->has_throttled;
+}
+
+uint32_t outliers_step(const struct outliers *o, const char *service, struct ip_address address, uint16_t port)
+{
+	const struct outlier_row key = outlier_row_key(service, address, port);
+	const struct watched *w = find(&o->now, &key);
+
+	return w ? RAMP_STEPS - w->lost_steps : RAMP_STEPS;
 }
 
 bool outliers_is_claimed(const struct outliers *o, const char *service, struct ip_address address)
@@ -443,8 +468,11 @@ static bool carry_over(struct watched *w, struct watched *old)
 		w->rule = old->rule;
 		w->quota = old->quota;
 		w->claimed = old->claimed;
+		w->lost_steps = old->lost_steps;
 		w->rule.ejected = ejected;
 	}
+	if (!w->policy.finds_overload)
+		w->rule.overload = (struct overload){0};
 	if (w->serves != old->serves || w->is_closed != old->is_closed)
 		return true;
 	if (w->port_count == old->port_count && !memcmp(w->ports, old->ports, w->port_count * sizeof(*w->ports))) {
@@ -497,7 +525,6 @@ int outliers_commit(struct outliers *o)
 	o->now = o->next;
 	o->next = (struct watched_list){0};
 	set_period(o, any_option ? LOOK_MS : o->now.count ? SURVEY_MS : 0);
-	spares_mark(&o->now, (int64_t)dp_now_ms());
 	conclude(o);
 	return 0;
 }

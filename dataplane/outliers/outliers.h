@@ -90,7 +90,11 @@ const struct outlier_row *outliers_row(const struct outliers *outliers, size_t i
 bool outliers_is_ejected(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
 /* Has this closed server passed its last probe? It then serves while all others are ejected. */
 bool outliers_can_stand_in(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
-/* Is a backend of the service ejected, or can one stand in? outliers may be NULL. */
+/* Is any server throttled? outliers may be NULL. */
+bool outliers_has_throttled(const struct outliers *outliers);
+/* The server's share of its weight, of RAMP_STEPS. */
+uint32_t outliers_step(const struct outliers *outliers, const char *service, struct ip_address address, uint16_t port);
+/* Is a backend of the service ejected or throttled, or can one stand in? outliers may be NULL. */
 bool outliers_overrule(const struct outliers *outliers, const char *service);
 bool outliers_is_claimed(const struct outliers *outliers, const char *service, struct ip_address address);
 /* Ejected or about to be, by its node's last answer. That is current only while a backend of the service fails here. */

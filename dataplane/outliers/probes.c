@@ -5,8 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dataplane/outliers/spares.h"
-
 enum {
 	PROBES_MAX = LB_PROBE_PORTS,
 	RETRIALS_MAX = 24, /* of these, so that a suspect need not wait for dead or overloaded backends */
@@ -121,8 +119,6 @@ static void retry_others(struct probes *p, const struct dp_view *view, const str
 	for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++) {
 		if (!w->row.ejected || !outlier_fails(&w->rule) || strcmp(w->row.service, failed->row.service) != 0)
 			continue;
-		if (overload_keeps_out(&w->rule.overload, now_ms))
-			continue;
 		probes_end(p, w);
 		w->rule.state = OUTLIER_RETRIAL;
 		probe(p, view, w, now_ms);
@@ -161,11 +157,7 @@ void probes_work(struct probes *p, const struct dp_view *view, bool begins, int6
 			probes_ask_closed(p, view, w, now_ms);
 		else if (begins || w->probe)
 			probe(p, view, w, now_ms);
-		w->has_begun_to_fail = !has_failed && outlier_fails(&w->rule);
-	}
-	spares_mark(p->watched, now_ms);
-	for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++) {
-		if (!w->has_begun_to_fail || !w->policy.is_default)
+		if (has_failed || !outlier_fails(&w->rule) || !w->policy.is_default)
 			continue;
 		retry_others(p, view, w, now_ms);
 		doubt_others(p, view, w);

@@ -40,7 +40,7 @@ static bool parse_row(char *line, struct outlier_row *row)
 			return false;
 		numbers[i] = strtoull(fields[i], NULL, 10);
 	}
-	if (!ip_address_parse(fields[FIELD_ADDRESS], &address) || numbers[FIELD_CAUSE] > OUTLIER_HANGS)
+	if (!ip_address_parse(fields[FIELD_ADDRESS], &address) || numbers[FIELD_CAUSE] > OUTLIER_DROPS)
 		return false;
 	*row = outlier_row_key(fields[FIELD_SERVICE], address, (uint16_t)numbers[FIELD_PORT]);
 	row->has_option = numbers[FIELD_OPTION];

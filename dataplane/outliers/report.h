@@ -36,6 +36,8 @@ struct outlier_row outlier_row_key(const char *service, struct ip_address addres
 
 static inline const char *outlier_cause_text(enum outlier_result cause)
 {
+	if (cause == OUTLIER_DROPS)
+		return "drops some new connections";
 	if (cause == OUTLIER_HANGS)
 		return "accepts connections but does not serve them";
 	return cause == OUTLIER_REFUSES ? "refuses new connections" : cause == OUTLIER_IGNORES ? "ignores new connections" : "";

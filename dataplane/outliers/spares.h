@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_OUTLIERS_SPARES_H
 #define FL_DATAPLANE_OUTLIERS_SPARES_H
-/* Which of the strained servers their service can do without (lbtables/rules/overload.h). */
+/* Which of the strained servers may pass load on to the others (lbtables/rules/overload.h). */
 #include "dataplane/outliers/watched.h"
 
 /* Sets each server's is_spare. Without memory none is. */

@@ -23,8 +23,8 @@ struct watched {
 
 	struct outlier rule;
 	struct outlier_quota quota;
-	bool claimed;           /* as the caller knows it */
-	bool has_begun_to_fail; /* within probes_work */
+	bool claimed;        /* as the caller knows it */
+	uint32_t lost_steps; /* of its weight, likewise */
 	struct stand_in stand_in;
 	uint32_t logged_level;
 	struct outlier_probe *probe; /* NULL: none runs */

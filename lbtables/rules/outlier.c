@@ -19,7 +19,6 @@ static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests
 	o->is_in_doubt = false;
 	o->attempts = o->refused = o->retries = o->mute = 0;
 	o->until_ms = rests_until_ms;
-	o->overload.out_until_ms = 0;
 	overload_forgive(&o->overload);
 }
 
@@ -67,12 +66,8 @@ static void mark(struct outlier *o, struct outlier_counts counts, int64_t now_ms
 /* With the option, an ejected backend serves its time, whatever it answers to stragglers. */
 static bool has_recovered(const struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)
 {
-	if (policy.is_default && policy.doubts_probes && now_ms - o->since_ms >= OUTLIER_DOUBT_MS)
-		return true;
-	if (overload_keeps_out(&o->overload, now_ms))
-		return false;
 	if (policy.is_default)
-		return counts.answered;
+		return counts.answered || (policy.doubts_probes && now_ms - o->since_ms >= OUTLIER_DOUBT_MS);
 	return (o->cause == OUTLIER_HANGS ? counts.has_data : counts.answered) && !o->ejected;
 }
 
@@ -97,10 +92,10 @@ void outlier_observe(struct outlier *o, struct outlier_policy policy, struct out
 	}
 	if (outlier_fails(o)) {
 		if (o->cause == OUTLIER_IGNORES)
-			overload_strain(&o->overload, now_ms);
+			overload_stay_silent(&o->overload, now_ms);
 		if (has_recovered(o, policy, counts, now_ms))
 			clear(o, policy, policy.is_default ? now_ms : now_ms + OUTLIER_REST_MS, now_ms);
-		else if (now_ms >= o->until_ms && !overload_keeps_out(&o->overload, now_ms))
+		else if (now_ms >= o->until_ms)
 			o->state = OUTLIER_RETRIAL;
 		return;
 	}
@@ -142,27 +137,14 @@ static bool ends_doubt(struct outlier_policy policy, enum outlier_result result)
 	return result == OUTLIER_ACCEPTS || (result == OUTLIER_IGNORES && policy.doubts_probes);
 }
 
-static void fail(struct outlier *o, enum outlier_result cause, int64_t now_ms)
-{
-	if (!outlier_fails(o))
-		o->since_ms = now_ms;
-	o->state = OUTLIER_FAILING;
-	o->cause = cause;
-	o->is_in_doubt = false;
-	o->may_be_overloaded = false;
-}
-
 /* These probes bring no rest, or a flood that causes them would hide a real failure. */
 static void judge_overload(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms)
 {
 	o->state = OUTLIER_WELL;
-	if (result == OUTLIER_ACCEPTS) {
+	if (result == OUTLIER_ACCEPTS)
 		overload_forgive(&o->overload);
-	} else if (overload_lose_probe(&o->overload, policy.doubts_probes, now_ms)) {
-		fail(o, OUTLIER_IGNORES, now_ms);
-		o->until_ms = now_ms;
-		overload_back_off(&o->overload, true, now_ms);
-	}
+	else
+		overload_lose_probe(&o->overload, policy.doubts_probes, now_ms);
 }
 
 void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlier_result result, int64_t now_ms)
@@ -182,9 +164,14 @@ void outlier_probed(struct outlier *o, struct outlier_policy policy, enum outlie
 		clear(o, policy, outlier_fails(o) ? now_ms : now_ms + OUTLIER_REST_MS, now_ms);
 		return;
 	}
-	if (!outlier_fails(o) && result == OUTLIER_IGNORES && policy.is_default)
-		overload_back_off(&o->overload, false, now_ms);
-	fail(o, result, now_ms);
+	if (!outlier_fails(o))
+		o->since_ms = now_ms;
+	if (!outlier_fails(o) && result == OUTLIER_IGNORES)
+		overload_fall_silent(&o->overload, now_ms);
+	o->state = OUTLIER_FAILING;
+	o->is_in_doubt = false;
+	o->may_be_overloaded = false;
+	o->cause = result;
 	o->level += o->level < (policy.is_default ? 1U : OUTLIER_LEVEL_MAX);
 	o->until_ms = now_ms + (int64_t)o->level * policy.base_ms;
 }

@@ -17,7 +17,7 @@
  * ejection lasts until a probe passes, and no probe reaches the server's program. Servers often fail together, and a client has
  * few retries. So a failure also puts the service's other servers *in doubt*, until each has answered a client or a probe.
  *
- * overload.h adds the servers that drop only some SYNs, under either policy.
+ * A server that drops only some SYNs is not ejected, but throttled (overload.h).
  *
  * Other backends get no probes and no ejection: the counts alone mark one as failing, for the live page.
  */
@@ -61,7 +61,8 @@ struct outlier_counts {
 };
 
 enum outlier_state { OUTLIER_WELL, OUTLIER_SUSPECT, OUTLIER_FAILING, OUTLIER_RETRIAL };
-enum outlier_result { OUTLIER_ACCEPTS, OUTLIER_REFUSES, OUTLIER_IGNORES, OUTLIER_HANGS };
+/* OUTLIER_DROPS is no probe's result: it reports a throttled server. */
+enum outlier_result { OUTLIER_ACCEPTS, OUTLIER_REFUSES, OUTLIER_IGNORES, OUTLIER_HANGS, OUTLIER_DROPS };
 
 /* One backend. It starts as zeros. Times are of one steady clock. */
 struct outlier {

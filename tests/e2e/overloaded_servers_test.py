@@ -4,6 +4,7 @@
 README.md's three nodes before servers that accept connections more slowly than they come.
 tests/unit/lbtables/overload_test.c has the long histories.
 """
+import collections
 import contextlib
 import socket
 import threading
@@ -20,14 +21,14 @@ from lab.members import START_S
 from lab.servers import HTTP
 
 RATE, SLOW_RATE, BACKLOG = 300, 30, 16
-BACKOFF = "keeps dropping new connections"
+DROPS, RECOVERED = "drops some new connections", "has its full weight again"
 IGNORED_MSS = 1000
 HEAD = b"HTTP/1.0 200 OK\r\nPadding: " + b"x" * 500 + b"\r\n\r\n"  # with the option eject, a short answer brings a probe of its own
 
 
 class ClusterTest(ClusterExample, unittest.TestCase):
     @contextlib.contextmanager
-    def slow(self, server, rate=SLOW_RATE):
+    def slow(self, server, rate=SLOW_RATE, backlog=BACKLOG):
         def answer(connection):
             with connection, contextlib.suppress(OSError):
                 connection.settimeout(WAIT_S)
@@ -35,13 +36,15 @@ class ClusterTest(ClusterExample, unittest.TestCase):
                 connection.sendall(HEAD + server.name.encode())
 
         def accept():
-            while not is_over.wait(1 / rate):
+            due = time.monotonic()
+            while not is_over.wait(due - time.monotonic()):
+                due = max(due + 1 / rate, time.monotonic() - 0.02)
                 with contextlib.suppress(OSError):
                     threading.Thread(target=answer, args=(listener.accept()[0],)).start()
         server.programs.stop()
         is_over, thread = threading.Event(), threading.Thread(target=accept)
         with make_socket(server, socket.SOCK_STREAM, HTTP, "::") as listener:
-            listener.listen(BACKLOG)
+            listener.listen(backlog)
             listener.settimeout(0.1)
             thread.start()
             try:
@@ -67,28 +70,28 @@ class ClusterTest(ClusterExample, unittest.TestCase):
             pass
         repeated = sum(each.repeated_syn for each in arrivals.all)
         print(f"{self.id()}: {repeated} of {len(arrivals.all)} clients repeated a SYN")
-        self.served_by = {each.result for each in arrivals.all}
+        self.served_by = collections.Counter(each.result for each in arrivals.all)
         return repeated / len(arrivals.all)
 
-    def assert_ejects_and_returns(self):
+    def assert_is_throttled_and_recovers(self):
+        def slow_servers_share():
+            latest = arrivals.all[-2 * RATE:-RATE]
+            return sum(each.result == "one" or each.repeated_syn for each in latest) / RATE if len(latest) == RATE else 1
         with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
             with self.slow(self.one):
-                wait_for(lambda: BACKOFF in self.log(), WAIT_S, "the slow server is ejected")
-                time.sleep(1)  # for the apply
-                ejected = time.monotonic()
-                time.sleep(2)  # its queue would pass several probes
-                self.assertEqual([each for each in arrivals.all if each.began > ejected and each.result == "one"], [])
+                wait_for(lambda: DROPS in self.serving_node().fairlead("backends"), WAIT_S, "the slow server is reported")
+                wait_for(lambda: DROPS in self.log() and slow_servers_share() < 0.2, WAIT_S, "it gets few clients")
             self.start(self.one)
-            self.wait_both_serve(arrivals)
+            wait_for(lambda: RECOVERED in self.log() and slow_servers_share() > 0.4, 2 * WAIT_S, "it gets its share again")
         self.assertEqual([each for each in arrivals.all if not each.connected], [])
 
-    def test_slow_server_is_ejected_and_returns(self):
+    def test_slow_server_is_throttled_and_recovers(self):
         self.use()
-        self.assert_ejects_and_returns()
+        self.assert_is_throttled_and_recovers()
 
-    def test_long_with_the_option_eject(self):
-        self.use(eject="on")
-        self.assert_ejects_and_returns()
+    def test_long_with_the_option_eject_and_round_robin(self):
+        self.use(eject="on", scheduler="rr")
+        self.assert_is_throttled_and_recovers()
 
     def test_long_few_clients_wait(self):
         for rate in (SLOW_RATE, 2):
@@ -97,35 +100,43 @@ class ClusterTest(ClusterExample, unittest.TestCase):
                 control = self.arrive(10)
                 self.use(name=f"default{rate}")
                 self.assertLess(self.arrive(30), control / 2)
-                self.assertEqual(self.served_by, {"one", "two"})
+                self.assertEqual(self.served_by.keys(), {"one", "two"})
 
-    def test_long_all_stay_if_all_are_slow(self):
+    def test_long_slow_server_goes_on_working_for_one_that_queues_its_clients(self):
+        with self.slow(self.one, 100), self.slow(self.two, 220, backlog=4096):
+            self.use()
+            self.arrive(20)
+        self.assertIn(DROPS, self.log())
+        self.assertGreater(self.served_by["one"], 0.85 * 100 * 20)
+
+    def test_long_all_keep_their_weight_if_all_are_slow(self):
         with self.slow(self.one, 100), self.slow(self.two, 100):
             self.use()
             with Arrivals(self.client, self.address, self.port, RATE):
-                time.sleep(5)
+                time.sleep(8)
                 for _ in range(10):
-                    self.assertEqual(self.states(), ["active"] * 2)
+                    self.assertNotIn(DROPS, self.serving_node().fairlead("backends"))
                     time.sleep(0.5)
 
-    def test_long_overload_calls_in_no_backup(self):
+    def test_long_sole_primary_keeps_its_role(self):
         primary, backup = self.mesh["services"][0]["backends"]
         with self.slow(self.one, 150):
             self.use(backends=[primary, backup | {"backup": True}])
-            self.arrive(6)
-        self.assertNotIn("ejected", self.log())
+            with Arrivals(self.client, self.address, self.port, RATE):
+                time.sleep(6)
+                self.assertNotRegex(self.log(), f"ejected|{DROPS}")
 
-    def test_long_backoff_ends_when_the_other_server_is_killed(self):
+    def test_long_throttled_server_takes_all_when_the_other_is_killed(self):
         self.use()
         with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
             with self.slow(self.one):
-                wait_for(lambda: "backoff of 15 s" in self.log(), 3 * WAIT_S, "the backoff grows")
+                wait_for(lambda: DROPS in self.log(), WAIT_S, "the slow server is throttled")
             self.start(self.one)
             self.kill(self.two)
-            wait_for(lambda: self.states() == ["active", "ejected"], 5, "the servers change places")
+            wait_for(lambda: self.states() == ["active", "ejected"], WAIT_S, "the other is ejected")
         self.assertEqual([each for each in arrivals.all if not each.connected], [])
 
-    def test_long_syns_that_a_healthy_server_ignores_do_not_eject_it(self):
+    def test_long_syns_that_a_healthy_server_ignores_cost_it_no_client(self):
         self.use()
         options = [(socket.IPPROTO_TCP, socket.TCP_MAXSEG, IGNORED_MSS)]
         with self.filtered(self.one, f"tcp option maxseg size {IGNORED_MSS} counter drop"), contextlib.ExitStack() as flood:
@@ -136,7 +147,7 @@ class ClusterTest(ClusterExample, unittest.TestCase):
                     made.connect_ex((self.address, self.port))
                     time.sleep(0.005)
             self.assertRegex(self.one.output("nft list table inet test"), r"counter packets \d{3}")
-        self.assertNotIn("ejected", self.log())
+        self.assertNotRegex(self.log(), f"ejected|{DROPS}")
 
 
 class ClusterTcIpv6Test(ClusterTest):

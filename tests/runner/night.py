@@ -169,7 +169,7 @@ LONGER = (
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/overlay_swarm_test.IsolationTest",  # ReachTest, overlay_test
-    "e2e/overloaded_servers_test.*.test_long_*",  # test_slow_server_is_ejected_and_returns, unit test overload
+    "e2e/overloaded_servers_test.*.test_long_*",  # test_slow_server_is_throttled_and_recovers, unit test overload
     "e2e/own_clients_test.ClusterTest",  # StaticTest
     "e2e/own_ports_test",  # apply_test
     *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest

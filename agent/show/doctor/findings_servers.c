@@ -47,10 +47,9 @@ static bool is_ejected(const struct facts *f, const struct server_row *row)
 static void say_ejected(json_t *all, const struct facts *f, const struct server_row *row)
 {
 	(void)f;
-	findings_add(
-	    all, FINDING_WARNING, "health",
-	    "%s: server %s is ejected, because it fails connections; see that it runs, keeps up, and admits the traffic's source",
-	    row->service, row->name);
+	findings_add(all, FINDING_WARNING, "health",
+		     "%s: server %s is ejected, because it fails connections; see that it runs, and admits the traffic's source",
+		     row->service, row->name);
 	findings_cure(all, "fairlead backends --service %s", row->service);
 }
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* The ejection of overloaded servers, in random histories of one service whose servers are models of accept queues. */
+/* The throttling of overloaded servers, in random histories of one service whose servers are models of accept queues. */
 #include "lbtables/rules/outlier.h"
 
 #include <setjmp.h>
@@ -17,6 +17,7 @@ struct server {
 	uint32_t backlog, round_trip_steps;
 	bool drops_probes;
 	uint32_t queued, credit;
+	uint64_t accepted;
 	uint32_t answers[ROUND_TRIP_STEPS_MAX]; /* by the step in which they arrive */
 
 	struct outlier rule;
@@ -33,8 +34,12 @@ struct history {
 	uint32_t rate, forged; /* SYNs a second; the servers ignore the forged ones */
 	bool surges;
 	int64_t now_ms;
-	uint64_t clients, dropped, accepted, ejections;
+	uint64_t clients, dropped, accepted, ejections, throttled_steps;
 };
+
+static const struct outlier_policy DEFAULT = {
+    .after = OUTLIER_DEFAULT_AFTER, .base_ms = OUTLIER_DEFAULT_PAUSE_MS, .is_default = true, .finds_overload = true};
+static const struct outlier_policy WITH_OPTION = {.after = 3, .base_ms = 5000, .finds_overload = true};
 
 static uint32_t below(struct history *h, uint32_t limit)
 {
@@ -63,6 +68,7 @@ static uint32_t serve(struct history *h, struct server *s, uint32_t clients)
 	h->clients += clients;
 	h->dropped += clients - admitted;
 	h->accepted += accepted;
+	s->accepted += accepted;
 	if (!clients)
 		return s->queued < s->backlog ? 100 : 0;
 	return 100 * admitted / clients;
@@ -103,6 +109,7 @@ static void decide(struct history *h)
 		const bool is_ejected = outlier_fails(&s->rule) && left > 1;
 
 		s->rule.overload.is_spare = overload_can_spare(unfit, h->count);
+		h->throttled_steps += overload_step(&s->rule.overload) < RAMP_STEPS;
 		h->ejections += is_ejected && !s->rule.ejected;
 		s->rule.ejected = is_ejected;
 		left -= is_ejected;
@@ -118,7 +125,7 @@ static void step(struct history *h)
 	for (uint32_t i = 0; i < rate / PER_S; i++) {
 		size_t picked = below(h, (uint32_t)h->count);
 
-		while (h->at[picked].rule.ejected)
+		while (h->at[picked].rule.ejected || below(h, RAMP_STEPS) >= overload_step(&h->at[picked].rule.overload))
 			picked = below(h, (uint32_t)h->count);
 		clients[picked]++;
 	}
@@ -139,7 +146,7 @@ static void step(struct history *h)
 
 static void play(struct history *h, uint32_t seconds)
 {
-	h->clients = h->dropped = h->accepted = h->ejections = 0;
+	h->clients = h->dropped = h->accepted = h->ejections = h->throttled_steps = 0;
 	for (uint32_t i = 0; i < seconds * PER_S; i++)
 		step(h);
 }
@@ -150,11 +157,7 @@ static struct history healthy(unsigned int seed)
 	static const uint32_t backlogs[] = {16, 128, 511, 4096};
 	struct history h = {.seed = seed, .now_ms = LOOK_MS};
 
-	h.policy = (struct outlier_policy){.after = OUTLIER_DEFAULT_AFTER, .base_ms = 5000, .finds_overload = true};
-	if (below(&h, 4)) {
-		h.policy.base_ms = OUTLIER_DEFAULT_PAUSE_MS;
-		h.policy.is_default = true;
-	}
+	h.policy = below(&h, 4) ? DEFAULT : WITH_OPTION;
 	h.count = 2 + below(&h, SERVERS_MAX - 1);
 	h.rate = 500 * (uint32_t)h.count;
 	for (struct server *s = h.at; s < h.at + h.count; s++)
@@ -187,13 +190,15 @@ static void check_slow_minority(struct history *h)
 	for (uint32_t i = 0; i < LENGTH_S * PER_S; i++)
 		for (size_t j = 0; j < slow; j++)
 			serve(&control, &control.at[j], control.rate / PER_S / (uint32_t)control.count);
-	assert_in_range(h->dropped, 0, control.dropped / 4);
+	assert_in_range(h->dropped, 0, control.dropped / 2);
 
 	for (size_t i = 0; i < slow; i++)
 		h->at[i].capacity = AMPLE;
-	play(h, 2 + (h->policy.is_default ? OVERLOAD_STEPS_MAX * OVERLOAD_STEP_MS : OUTLIER_LEVEL_MAX * h->policy.base_ms) / 1000);
-	for (size_t i = 0; i < slow; i++)
+	play(h, 10 + (h->policy.is_default ? 0 : OUTLIER_LEVEL_MAX * h->policy.base_ms / 1000));
+	for (size_t i = 0; i < slow; i++) {
 		assert_false(h->at[i].rule.ejected);
+		assert_int_equal(overload_step(&h->at[i].rule.overload), RAMP_STEPS);
+	}
 }
 
 static void slow_servers_drop_few_clients_and_return_when_they_are_fast(void **state)
@@ -231,31 +236,47 @@ static void check_healthy_farm(struct history *h)
 	}
 	play(h, LENGTH_S / 10);
 	assert_int_equal(h->ejections, 0);
+	assert_int_equal(h->throttled_steps, 0);
 }
 
-static void no_flood_surge_distance_or_firewall_ejects_a_server_that_keeps_up(void **state)
+static void no_flood_surge_distance_or_firewall_throttles_a_server_that_keeps_up(void **state)
 {
 	(void)state;
 	each_history(check_healthy_farm);
 }
 
-static void check_return_for_a_failing_server(struct history *h)
+/* The others may queue their clients without a sign, so they must get no more than the slow one drops. */
+static void check_slow_server_works(struct history *h)
 {
-	h->count = 2;
-	h->rate = 1000;
-	h->at[0].capacity = 100;
-	for (int i = 0; i < LENGTH_S && h->at[0].rule.overload.out_until_ms < h->now_ms + 2 * (int64_t)OVERLOAD_STEP_MS; i++)
-		play(h, 1);
-	assert_true(h->at[0].rule.ejected);
-	h->at[1].capacity = h->at[1].backlog = 0;
-	play(h, 2);
-	assert_false(h->at[0].rule.ejected);
+	h->at[0].capacity = 100 + below(h, 300);
+	play(h, LENGTH_S);
+	assert_in_range(100 * h->at[0].accepted / h->at[0].capacity / LENGTH_S, 85, 100);
 }
 
-static void a_backoff_ends_when_the_server_is_needed(void **state)
+static void a_throttled_server_keeps_its_throughput(void **state)
 {
 	(void)state;
-	each_history(check_return_for_a_failing_server);
+	each_history(check_slow_server_works);
+}
+
+static void check_pauses(struct history *h)
+{
+	h->policy = DEFAULT;
+	h->at[0].backlog = 16;
+	for (int i = 0; i < 10; i++) {
+		h->at[0].capacity = 0;
+		play(h, 2);
+		assert_true(h->at[0].rule.ejected);
+		h->at[0].capacity = AMPLE;
+		play(h, 5 + below(h, 20));
+		assert_int_equal(h->throttled_steps, 0);
+	}
+}
+
+static void a_server_that_pauses_returns_with_its_full_weight(void **state)
+{
+	(void)state;
+	each_history(check_pauses);
 }
 
 int main(void)
@@ -263,8 +284,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(slow_servers_drop_few_clients_and_return_when_they_are_fast),
 	    cmocka_unit_test(an_overloaded_farm_keeps_its_throughput),
-	    cmocka_unit_test(no_flood_surge_distance_or_firewall_ejects_a_server_that_keeps_up),
-	    cmocka_unit_test(a_backoff_ends_when_the_server_is_needed),
+	    cmocka_unit_test(no_flood_surge_distance_or_firewall_throttles_a_server_that_keeps_up),
+	    cmocka_unit_test(a_throttled_server_keeps_its_throughput),
+	    cmocka_unit_test(a_server_that_pauses_returns_with_its_full_weight),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
