@@ -43,6 +43,7 @@ OTHER_UPLINKS = (
     "uplinks/bridge/published_port_test.*DsrTest",
     "uplinks/bridge/published_port_test.RoutedSymmetricTest",
     "e2e/tunnel_test.KernelVxlanOtherNumbersTest",
+    "e2e/uplink_test.TcTest",
 )
 
 OTHER_RETURN_PATHS = (
@@ -104,6 +105,8 @@ LONGER = (
     "e2e/artifacts_test.BundlesTest",  # small_node_test, fresh/minimal-root
     "e2e/attached_test",  # run_test.Networks
     "e2e/autoscale_test.C*",  # LabelsTest
+    "e2e/autoscale_test.LabelsTest.test_deployments_*",  # test_rate_at_a_virtual_ip
+    "e2e/autoscale_test.LabelsTest.test_only_work_*",
     "e2e/boot_test.DiskTest",  # unit tests mesh_journal and mesh_saving
     "e2e/boot_test.*.test_first_answer*",  # the other tests of their classes
     "e2e/boot_test.StaticTest.test_damaged_file*",
@@ -147,6 +150,7 @@ LONGER = (
     "e2e/localhost_swarm_test",  # localhost_test, own_udp_test
     "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
     "e2e/failover_test.BadPeersTest",  # unit tests director_copies and sync_channel
+    "e2e/failover_local_test.ContainersTest.test_servers_behind_dnat_*",  # test_containers_keep_their_connections
     "e2e/failover_local_test.RoutedContainersTest",  # ContainersTest
     "e2e/failover_local_test.ServersOnNodesTest.test_connections_survive_each_*",  # test_successors_own_server_*
     "e2e/failover_local_test.VpnClientsTest",
