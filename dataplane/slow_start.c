@@ -53,7 +53,10 @@ static void ramp_service(struct ramps *ramps, const struct outliers *outliers, s
 		if (weight)
 			*weight = ramp_weight(*weight, steps[i], heaviest, s->balancing.scheduler);
 	}
-	s->balancing.scheduler = ramp_scheduler(s->balancing.scheduler);
+	if (s->balancing.slow_start_s)
+		s->balancing.scheduler = ramp_scheduler(s->balancing.scheduler);
+	else if (s->balancing.scheduler == BALANCING_RR) /* the tables have reserved no ring for the hash */
+		s->balancing.scheduler = BALANCING_WRR;
 }
 
 void slow_start_apply(struct ramps *ramps, const struct outliers *outliers, struct dp_plan *plan)
