@@ -76,6 +76,11 @@ static int collect(struct outlier_probe *probe, int events, int64_t now_ms)
 			continue;
 		if (!number && !is_open)
 			getsockopt(probe->sockets[i].fd, SOL_SOCKET, SO_ERROR, &number, &(socklen_t){sizeof(number)});
+		if (!number && probe->needs_all_ports) {
+			probe->accepted = true;
+			close_socket(probe, i, events);
+			continue;
+		}
 		if (!number && (is_open || !probe->needs_program))
 			return OUTLIER_ACCEPTS;
 		if (!number) {
@@ -102,11 +107,20 @@ static int work_raw(struct outlier_probe *probe, const uint16_t *ports, size_t c
 		if (err)
 			return take_error(probe, -err) ?: OUTLIER_IGNORES;
 	}
-	if (probe->raw.is_accepted)
+	if (probe->raw.acceptances && (!probe->needs_all_ports || probe->raw.acceptances + probe->raw.refusals >= count))
 		return OUTLIER_ACCEPTS;
 	if (probe->raw.refusals >= count)
 		return OUTLIER_REFUSES;
 	return now_ms < probe->ends_ms ? -EINPROGRESS : OUTLIER_IGNORES;
+}
+
+static enum outlier_result result_of_all_ports(const struct outlier_probe *probe)
+{
+	if (probe->hung)
+		return OUTLIER_HANGS;
+	if (probe->ignored)
+		return OUTLIER_IGNORES;
+	return probe->accepted ? OUTLIER_ACCEPTS : OUTLIER_REFUSES;
 }
 
 int outlier_probe_work(struct outlier_probe *probe, const uint16_t *ports, size_t count, int events, int64_t now_ms)
@@ -122,7 +136,7 @@ int outlier_probe_work(struct outlier_probe *probe, const uint16_t *ports, size_
 			result = dial(probe, ports[probe->next++], events) ?: -EINPROGRESS;
 	}
 	if (result == -EINPROGRESS && !probe->socket_count)
-		return probe->hung ? OUTLIER_HANGS : probe->ignored ? OUTLIER_IGNORES : OUTLIER_REFUSES;
+		return result_of_all_ports(probe);
 	if (result != -EINPROGRESS)
 		outlier_probe_cancel(probe, events);
 	return result;

@@ -14,19 +14,21 @@ struct outlier_probe {
 	struct ip_address address;
 	uint16_t source_port; /* of its sockets; 0: as a health check's */
 	struct outlier_source source;
-	bool needs_program; /* it half-closes the connection, and waits for data or a close */
+	bool needs_program;   /* it half-closes the connection, and waits for data or a close */
+	bool needs_all_ports; /* one silent port fails it, though another accepts */
 	int64_t timeout_ms;
 	struct raw_probe raw; /* with a source port, it takes the place of the sockets */
 	struct raw_taps *taps;
 	int64_t ends_ms;
 	size_t next; /* of the ports */
-	bool ignored, hung;
+	bool accepted, ignored, hung;
 	struct pollfd sockets[OUTLIER_PROBE_SOCKETS];
 	size_t socket_count;
+	bool has_answered[]; /* raw's */
 };
 
 /*
- * A probe starts as zeros but for its first seven fields. Call this, with the same ports, until it returns other than
+ * A probe starts as zeros but for its first eight fields. Call this, with the same ports, until it returns other than
  * -EINPROGRESS: an enum outlier_result, or a negative errno if the node lacks the means. Its sockets make the epoll
  * set `events` readable, and are closed by then.
  */

@@ -28,6 +28,12 @@ static int probe_inside(const struct probes *p, const struct watched *w)
 	return w->inside ? p->inside->probe(w->inside, w->ports, w->port_count) : -ENOENT;
 }
 
+/* Each port has its own accept queue. */
+static bool needs_all_ports(const struct watched *w)
+{
+	return w->rule.may_be_overloaded && w->port_count > 1;
+}
+
 /* Only a socket can reach the program. */
 static void begin_probe(struct probes *p, const struct dp_view *view, struct watched *w)
 {
@@ -35,16 +41,18 @@ static void begin_probe(struct probes *p, const struct dp_view *view, struct wat
 
 	if (p->count >= most || !ip_address_is_set(w->dialled))
 		return;
-	w->probe = malloc(sizeof(*w->probe));
+	w->probe = calloc(1, sizeof(*w->probe) + w->port_count * sizeof(bool));
 	if (!w->probe)
 		return;
 	*w->probe =
 	    (struct outlier_probe){.address = w->dialled,
 				   .source = w->source,
 				   .needs_program = w->rule.may_hang,
+				   .needs_all_ports = needs_all_ports(w),
 				   .timeout_ms = w->is_closed ? OUTLIER_DEFAULT_RETRIAL_MS : outlier_probe_ms(&w->rule, w->policy),
 				   .raw = {.source = w->source.announced, .server = w->dialled, .sequence = p->sequence},
 				   .taps = &p->taps};
+	w->probe->raw.has_answered = w->probe->has_answered;
 	if (view && !w->rule.may_hang)
 		w->probe->raw.source_port = watched_raw_port(w, view, p->turn);
 	if (ip_address_is_set(w->source.announced)) /* without that port it leaves from the node's address */
@@ -64,7 +72,7 @@ bool probes_take_answers(struct probes *p)
 	for (; count < ANSWERS_MAX && raw_taps_read(&p->taps, &answer); count++)
 		for (struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++)
 			if (w->probe && w->probe->raw.source_port)
-				raw_probe_take(&w->probe->raw, &answer);
+				raw_probe_take(&w->probe->raw, w->ports, w->port_count, &answer);
 	return count;
 }
 
@@ -72,7 +80,7 @@ static int probe_ports(struct probes *p, const struct dp_view *view, struct watc
 {
 	int result;
 
-	if (w->probe && w->probe->needs_program != w->rule.may_hang)
+	if (w->probe && (w->probe->needs_program != w->rule.may_hang || w->probe->needs_all_ports != needs_all_ports(w)))
 		probes_end(p, w);
 	if (!w->probe)
 		begin_probe(p, view, w);

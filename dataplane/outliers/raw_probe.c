@@ -71,18 +71,23 @@ int raw_probe_send(const struct raw_probe *probe, const uint16_t *ports, size_t 
 	return err;
 }
 
-void raw_probe_take(struct raw_probe *probe, const struct raw_answer *answer)
+void raw_probe_take(struct raw_probe *probe, const uint16_t *ports, size_t count, const struct raw_answer *answer)
 {
 	if (answer->to_port != probe->source_port || answer->acknowledged != probe->sequence + 1)
 		return;
 	if (!ip_address_equals(answer->from, probe->server) || !ip_address_equals(answer->to, probe->source))
 		return;
-	if (answer->refuses) {
-		probe->refusals++;
-		return;
+	for (size_t i = 0; i < count; i++) {
+		if (ports[i] != answer->from_port || probe->has_answered[i])
+			continue;
+		probe->has_answered[i] = true;
+		if (answer->refuses)
+			probe->refusals++;
+		else
+			probe->acceptances++;
 	}
-	probe->is_accepted = true;
-	(void)send_segment(probe, answer->from_port, LB_TCP_RST, answer->acknowledged);
+	if (!answer->refuses)
+		(void)send_segment(probe, answer->from_port, LB_TCP_RST, answer->acknowledged);
 }
 
 static struct ip_address address_at(const uint8_t *field, bool ipv6)

@@ -16,8 +16,8 @@ struct raw_probe {
 	struct ip_address source, server;
 	uint16_t source_port; /* 0: the probe has not begun */
 	uint32_t sequence;
-	uint32_t refusals;
-	bool is_accepted;
+	bool *has_answered; /* for each port, because a tap can see one answer twice */
+	uint32_t refusals, acceptances;
 };
 
 struct raw_answer {
@@ -30,7 +30,7 @@ struct raw_answer {
 /* Sends a SYN to each port. The tap then makes the epoll set `events` readable. 0 or a negative errno. */
 int raw_probe_send(const struct raw_probe *probe, const uint16_t *ports, size_t count, struct raw_taps *taps, int events);
 /* Counts an answer if it is this probe's, and resets an accepted handshake. */
-void raw_probe_take(struct raw_probe *probe, const struct raw_answer *answer);
+void raw_probe_take(struct raw_probe *probe, const uint16_t *ports, size_t count, const struct raw_answer *answer);
 
 /* False: none is waiting. */
 bool raw_taps_read(const struct raw_taps *taps, struct raw_answer *answer);
