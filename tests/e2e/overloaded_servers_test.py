@@ -56,7 +56,8 @@ class ClusterTest(ClusterExample, unittest.TestCase):
     def use(self, **keys):
         """A new name, because the node remembers a service's overloaded servers. No check, because the full queue would fail it."""
         name = self._testMethodName[:40].replace("_", "")
-        self.node.reload({"services": [self.mesh["services"][0] | {"name": name, "check": {"type": "none"}} | keys]})
+        service = self.mesh["services"][0] | {"name": name, "check": {"type": "none"}} | keys
+        self.node.reload({"services": [{key: value for key, value in service.items() if value is not None}]})
         self.wait_served(self.address, port=self.port, within=START_S)
         self.daemon = self.serving_node().daemon
         self.log_began = len(self.daemon.log())
@@ -80,6 +81,7 @@ class ClusterTest(ClusterExample, unittest.TestCase):
         with Arrivals(self.client, self.address, self.port, RATE) as arrivals:
             with self.slow(self.one):
                 wait_for(lambda: DROPS in self.serving_node().fairlead("backends"), WAIT_S, "the slow server is reported")
+                wait_for(lambda: DROPS in self.serving_node().fairlead("doctor", check=False), WAIT_S, "doctor names it")
                 wait_for(lambda: DROPS in self.log() and slow_servers_share() < 0.2, WAIT_S, "it gets few clients")
             self.start(self.one)
             wait_for(lambda: RECOVERED in self.log() and slow_servers_share() > 0.4, 2 * WAIT_S, "it gets its share again")
@@ -89,9 +91,20 @@ class ClusterTest(ClusterExample, unittest.TestCase):
         self.use()
         self.assert_is_throttled_and_recovers()
 
-    def test_long_with_the_option_eject_and_round_robin(self):
-        self.use(eject="on", scheduler="rr")
+    def test_long_with_the_option_eject(self):
+        self.use(eject="on")
         self.assert_is_throttled_and_recovers()
+
+    def test_long_round_robin_needs_no_ring(self):
+        self.use(scheduler="rr", ring_size=1)
+        self.assert_is_throttled_and_recovers()
+
+    def test_long_one_of_two_ports_overflows(self):
+        self.enterContext(make_socket(self.one, socket.SOCK_STREAM, 443, "::")).listen()
+        for name, keys in (("announced", {}), ("nodes", {"sources": None})):
+            with self.subTest(name):
+                self.use(name=name, ports=[{"published": HTTP}, {"published": 443}], **keys)
+                self.assert_is_throttled_and_recovers()
 
     def test_long_few_clients_wait(self):
         for rate in (SLOW_RATE, 2):

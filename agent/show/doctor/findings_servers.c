@@ -53,6 +53,21 @@ static void say_ejected(json_t *all, const struct facts *f, const struct server_
 	findings_cure(all, "fairlead backends --service %s", row->service);
 }
 
+static bool is_throttled(const struct facts *f, const struct server_row *row)
+{
+	(void)f;
+	return row->outlier && row->outlier->cause == OUTLIER_DROPS;
+}
+
+static void say_throttled(json_t *all, const struct facts *f, const struct server_row *row)
+{
+	(void)f;
+	findings_add(all, FINDING_WARNING, "health",
+		     "%s: server %s drops some new connections, so its weight is lowered; add servers, or give it a lower weight",
+		     row->service, row->name);
+	findings_cure(all, "fairlead backends --service %s", row->service);
+}
+
 static bool is_silent(const struct facts *f, const struct server_row *row)
 {
 	return row->usable && f->handshakes && f->handshakes[row->id].stalled && !f->handshakes[row->id].answered;
@@ -102,11 +117,8 @@ static void say_ports(json_t *all, const struct facts *f, const struct server_ro
 static const struct rule {
 	bool (*applies)(const struct facts *f, const struct server_row *row);
 	void (*say)(json_t *all, const struct facts *f, const struct server_row *row);
-} rules[] = {{lacks_route, say_route},
-	     {has_failed, say_failed},
-	     {is_ejected, say_ejected},
-	     {is_silent, say_silent},
-	     {lacks_ports, say_ports}};
+} rules[] = {{lacks_route, say_route},      {has_failed, say_failed}, {is_ejected, say_ejected},
+	     {is_throttled, say_throttled}, {is_silent, say_silent},  {lacks_ports, say_ports}};
 
 static void judge_servers(json_t *all, const struct facts *f, const struct rule *rule)
 {
