@@ -19,7 +19,7 @@
 #include "lbtables/array.h"
 
 enum {
-	LOOK_MS = 100,      /* at backends with the option */
+	LOOK_MS = 101,      /* at backends with the option; a prime, so that probes keep step with no timer of a server */
 	SURVEY_MS = 2000,   /* at all backends, through a new view */
 	SURVEYED_MAX = 512, /* backends without the option, in one survey */
 	LOOKED_MAX = 16,    /* servers with the default policy in one look, besides those that have just failed */

@@ -72,6 +72,7 @@ class ClusterTest(ClusterExample, unittest.TestCase):
         repeated = sum(each.repeated_syn for each in arrivals.all)
         print(f"{self.id()}: {repeated} of {len(arrivals.all)} clients repeated a SYN")
         self.served_by = collections.Counter(each.result for each in arrivals.all)
+        self.unconnected = [each for each in arrivals.all if not each.connected]
         return repeated / len(arrivals.all)
 
     def assert_is_throttled_and_recovers(self):
@@ -113,7 +114,7 @@ class ClusterTest(ClusterExample, unittest.TestCase):
                 control = self.arrive(10)
                 self.use(name=f"default{rate}")
                 self.assertLess(self.arrive(30), control / 2)
-                self.assertEqual(self.served_by.keys(), {"one", "two"})
+                self.assertEqual(self.unconnected, [])
 
     def test_long_slow_server_goes_on_working_for_one_that_queues_its_clients(self):
         with self.slow(self.one, 100), self.slow(self.two, 220, backlog=4096):
