@@ -19,6 +19,7 @@ static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests
 	o->is_in_doubt = false;
 	o->attempts = o->refused = o->retries = o->mute = 0;
 	o->until_ms = rests_until_ms;
+	o->has_answered = false;
 	overload_forgive(&o->overload);
 }
 
@@ -77,6 +78,10 @@ static bool is_suspect(struct outlier *o, struct outlier_policy policy, struct o
 
 	if (policy.is_default && counts.answered && !counts.refused) /* the failures are over, so the next one is news */
 		o->until_ms = now_ms;
+	if (policy.is_default && o->has_answered && !counts.answered && counts.refused) /* so is the end of its answers */
+		o->until_ms = now_ms;
+	if (counts.answered)
+		o->has_answered = true;
 	if (now_ms < o->until_ms)
 		return false;
 	return seen || (policy.is_default && (counts.refused || o->refused || o->retries));

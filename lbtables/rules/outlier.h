@@ -70,6 +70,7 @@ struct outlier {
 	enum outlier_result cause; /* while it fails */
 	bool ejected;              /* set by the caller, from outlier_grant */
 	bool is_in_doubt;          /* set by the caller, while it is well */
+	bool has_answered;         /* a client, since its last passed probe */
 	uint32_t level;
 	uint64_t attempts, refused; /* since the last answer */
 	uint64_t retries;           /* likewise */

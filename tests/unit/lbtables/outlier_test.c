@@ -255,6 +255,22 @@ static void by_default_clean_answers_end_the_rest(void **state)
 	assert_int_equal(outlier_probe_ms(&o, DEFAULT), OUTLIER_PROBE_MS);
 }
 
+static void by_default_a_server_that_stops_just_after_a_probe_is_probed_again(void **state)
+{
+	const struct outlier_counts refusals = {.attempts = 9, .refused = 9};
+	struct outlier o = {0};
+
+	(void)state;
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.retries = 1}, 100);
+	outlier_probed(&o, DEFAULT, OUTLIER_ACCEPTS, 100);
+	outlier_observe(&o, DEFAULT, (struct outlier_counts){.attempts = 9, .answered = 3, .refused = 6}, 200);
+	outlier_observe(&o, DEFAULT, refusals, 300);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), OUTLIER_PROBE_MS);
+	outlier_probed(&o, DEFAULT, OUTLIER_ACCEPTS, 300); /* it was a scan */
+	outlier_observe(&o, DEFAULT, refusals, 400);
+	assert_int_equal(outlier_probe_ms(&o, DEFAULT), 0);
+}
+
 static void a_probe_that_takes_another_way_keeps_no_server_out_for_ever(void **state)
 {
 	struct outlier_policy policy = DEFAULT;
@@ -328,6 +344,7 @@ int main(void)
 	    cmocka_unit_test(by_default_one_retry_is_probed),
 	    cmocka_unit_test(an_answer_or_a_probe_ends_a_doubt),
 	    cmocka_unit_test(by_default_clean_answers_end_the_rest),
+	    cmocka_unit_test(by_default_a_server_that_stops_just_after_a_probe_is_probed_again),
 	    cmocka_unit_test(a_probe_that_takes_another_way_keeps_no_server_out_for_ever),
 	    cmocka_unit_test(an_answer_ends_a_run_of_failures),
 	    cmocka_unit_test(without_the_option_counts_mark_a_backend),
