@@ -114,7 +114,7 @@ static int work_raw(struct outlier_probe *probe, const uint16_t *ports, size_t c
 	return now_ms < probe->ends_ms ? -EINPROGRESS : OUTLIER_IGNORES;
 }
 
-static enum outlier_result result_of_all_ports(const struct outlier_probe *probe)
+static int result_of_all_ports(const struct outlier_probe *probe)
 {
 	if (probe->hung)
 		return OUTLIER_HANGS;
