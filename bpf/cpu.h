@@ -13,6 +13,7 @@
 #include "lbtables/packet/lb_encryption.h"
 #include "lbtables/packet/lb_policy.h"
 #include "lbtables/packet/lb_verdict.h"
+#include "lbtables/packet/lb_watch.h"
 
 /* The kernel's route of a reply, as it was found in one jiffy. */
 struct fl_route {
@@ -78,6 +79,7 @@ struct fl_cpu {
 	struct lb_packet6 packet6;
 	struct lb_directed6 directed6;
 	struct lb_vip_query vip_query;
+	struct lb_watching watching;
 	_Alignas(8) struct bpf_fib_lookup fib;
 	_Alignas(8) struct bpf_tunnel_key tunnel_key;
 	_Alignas(8) struct lb_encrypted_key encrypted_key;

@@ -9,6 +9,26 @@
 #endif
 #include "lbtables/director/lb_director_env.h"
 
+#ifndef FL_SOCKET_HOOKS /* they change no flow */
+lb_inline struct lb_events *fl_event_ring(void)
+{
+	void *table = FL_LOOKUP(fl_events, 0);
+
+	return table ? FL_LOOKUP(*(char *)table, 0) : (struct lb_events *)0;
+}
+
+lb_inline void fl_ring_doorbell(void)
+{
+	void *doorbell = FL_LOOKUP(fl_buffers, FL_BUFFER_DOORBELL);
+	uint32_t nothing = 0;
+
+	if (doorbell)
+		bpf_ringbuf_output(doorbell, &nothing, sizeof(nothing), BPF_RB_FORCE_WAKEUP);
+}
+#define LB_ENV_EVENTS(env) fl_event_ring()
+#define LB_ENV_WAKE(env)   fl_ring_doorbell()
+#endif
+
 #if LB_ENV_SKB
 #include "bpf/inner.h"
 #endif

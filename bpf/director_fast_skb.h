@@ -48,7 +48,7 @@ static __always_inline int fl_direct_fast_skb(struct __sk_buff *skb)
 
 	if (!config || !director)
 		return FL_SKB_UNDECIDED;
-	if ((config->flags & (LB_CONFIG_GUARDS_TUNNEL | LB_CONFIG_OUTGOING)) || config->sample_mask)
+	if ((config->flags & (LB_CONFIG_GUARDS_TUNNEL | LB_CONFIG_OUTGOING)) || config->is_watched)
 		return FL_SKB_UNDECIDED;
 	if (skb->pkt_type != FL_PACKET_HOST || frame.data + LB_AT_IP > frame.end || (frame.data[0] & 1))
 		return FL_SKB_UNDECIDED;

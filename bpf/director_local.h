@@ -24,10 +24,13 @@ lb_global int fl_local_find(struct __sk_buff *skb, uint32_t at, uint32_t forward
 	action = lb_direct_local_reply(&env, director, &frame, at, forwarded, &p, &s->d, opened);
 	if (action != LB_DIRECT_TO_CLIENT)
 		return action;
+	if (fl_is_watched())
+		fl_watch_arrival(skb, LB_DIRECT_TO_CLIENT, at);
 	lb_direct_forward(&env, &p, &s->d, true, 0, &v);
 	if (v.l4_check)
 		v.l4_check = (uint16_t)(v.l4_check + at - LB_ETH_LEN);
 	fl_skb_checksum(skb, &v);
+	fl_skb_depart(skb, TC_ACT_UNSPEC);
 	return action;
 }
 

@@ -196,6 +196,8 @@ lb_global int fl_skb_edit(struct __sk_buff *skb)
 	const struct lb_segment *s = &d->segment;
 	uint64_t length;
 
+	if (fl_is_watched())
+		fl_watch_arrival(skb, LB_DIRECT_EDIT, s->link);
 	if (!fl_skb_resize(skb, s))
 		return lb_direct_drop(d, LB_REASON_DROP_INTERNAL);
 	length = lb_syn_within(s->length, LB_TCP_MIN, sizeof(s->tcp));
@@ -290,11 +292,20 @@ static __always_inline int fl_skb_local_verdict(int action)
 	return TC_ACT_STOLEN; /* a drop would fail the server's send */
 }
 
+/* Returns the action of tc with which a frame ends the director. */
+static __always_inline int fl_skb_depart(struct __sk_buff *skb, int tc_action)
+{
+	if (tc_action != TC_ACT_SHOT && fl_is_watched())
+		fl_watch_departure(skb);
+	return tc_action;
+}
+
 /* An IPv4 frame that is not forwarded. */
 static __always_inline int fl_skb_direct_refuse(struct __sk_buff *skb, int action)
 {
 	const struct fl_directed *s = FL_CPU(directed);
 
+	lb_direct_report_refusal(&(struct lb_env){0}, &s->d);
 	if (action == LB_DIRECT_ICMP || action == LB_DIRECT_RESET)
 		return fl_skb_direct_answer(skb, (uint32_t)action);
 	if (action != LB_DIRECT_CUT)

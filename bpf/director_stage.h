@@ -32,6 +32,12 @@ lb_global int fl_skb_to_server(struct __sk_buff *skb)
 	return fl_direct_redirect(skb);
 }
 
+/* Does the director carry this action out? */
+static __always_inline bool fl_is_verdict(int action)
+{
+	return action != LB_DIRECT_SKIP && action != LB_DIRECT_LEAVE && action != LB_DIRECT_IPV6 && !lb_direct_is_undecided(action);
+}
+
 /* Decides, and translates a packet that goes on. opened and the result: as for lb_direct_find. */
 lb_global int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 {
@@ -56,6 +62,8 @@ lb_global int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 		else if (found != BPF_FIB_LKUP_RET_SUCCESS && found != BPF_FIB_LKUP_RET_NO_NEIGH)
 			action = lb_direct_drop(&s->d, LB_REASON_DROP_SERVER_ROUTE);
 	}
+	if (config->is_watched && fl_is_verdict(action))
+		fl_watch_arrival(skb, (uint32_t)action, LB_ETH_LEN);
 	if (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT && action != LB_DIRECT_TO_NODE)
 		return action;
 	lb_direct_forward(&env, &p, &s->d, action == LB_DIRECT_TO_CLIENT, action != LB_DIRECT_TO_NODE, &v);
@@ -63,10 +71,26 @@ lb_global int fl_skb_direct_decide(struct __sk_buff *skb, int opened)
 	return action;
 }
 
+/* Returns an action of tc. */
+static __always_inline int fl_skb_direct_act(struct __sk_buff *skb, int action)
+{
+	switch (action) {
+	case LB_DIRECT_TO_SERVER:
+		return fl_skb_to_server(skb);
+	case LB_DIRECT_TO_CLIENT:
+		return fl_skb_to_server_client(skb);
+	case LB_DIRECT_TO_NODE:
+		return fl_skb_to_node(skb);
+	case LB_DIRECT_RELAY:
+		return fl_skb_relay(skb);
+	default:
+		return fl_skb_direct_refuse(skb, action);
+	}
+}
+
 SEC("tc")
 int fl_direct_skb(struct __sk_buff *skb)
 {
-	const struct lb_config *config;
 	struct lb_env env = {.hairpin = skb->cb[FL_CB_HAIRPIN], .ifindex = skb->ifindex};
 	int action = LB_DIRECT_SKIP, opened = LB_DIRECT_UNDECIDED;
 
@@ -85,22 +109,6 @@ int fl_direct_skb(struct __sk_buff *skb)
 		skb->cb[FL_CB_PICKED] = lb_direct_picked(&FL_CPU(directed)->d);
 		return fl_skb_call_ipv6(skb, FL_IPV6_DIRECTOR);
 	}
-	config = FL_LOOKUP(fl_config, 0);
-	if (!config || action == LB_DIRECT_LEAVE)
-		return TC_ACT_UNSPEC;
-	if (config->sample_mask)
-		fl_direct_sample((uint32_t)action, skb->len);
-	switch (action) {
-	case LB_DIRECT_TO_SERVER:
-		return fl_skb_to_server(skb);
-	case LB_DIRECT_TO_CLIENT:
-		return fl_skb_to_server_client(skb);
-	case LB_DIRECT_TO_NODE:
-		return fl_skb_to_node(skb);
-	case LB_DIRECT_RELAY:
-		return fl_skb_relay(skb);
-	default:
-		return fl_skb_direct_refuse(skb, action);
-	}
+	return action == LB_DIRECT_LEAVE ? TC_ACT_UNSPEC : fl_skb_depart(skb, fl_skb_direct_act(skb, action));
 }
 #endif

@@ -59,9 +59,10 @@ lb_global int fl_direct(struct xdp_md *ctx, int opened)
 	} else if (action != LB_DIRECT_DROP) {
 		return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : XDP_PASS;
 	}
-	if (config->sample_mask)
-		fl_direct_sample((uint32_t)action, frame.length);
+	if (config->is_watched)
+		fl_watch_arrival(ctx, (uint32_t)action, LB_ETH_LEN);
 	if (action == LB_DIRECT_DROP) {
+		lb_direct_report_refusal(&env, &s->d);
 		lb_env_count(&env, s->d.reason);
 		return XDP_DROP;
 	}
@@ -72,6 +73,8 @@ lb_global int fl_direct(struct xdp_md *ctx, int opened)
 	} else if (fl_xdp_to_server(ctx, director, &s->d, server, hop) != XDP_TX) {
 		return XDP_DROP;
 	}
+	if (config->is_watched)
+		fl_watch_departure(ctx);
 	return fl_xmit(config, ctx->ingress_ifindex);
 }
 
@@ -125,7 +128,7 @@ lb_global int fl_direct_fast(struct xdp_md *ctx)
 	struct lb_frame frame;
 	int action;
 
-	if (!config || !director || (config->flags & (LB_CONFIG_NEEDS_KERNEL | LB_CONFIG_OUTGOING)) || config->sample_mask)
+	if (!config || !director || (config->flags & (LB_CONFIG_NEEDS_KERNEL | LB_CONFIG_OUTGOING)) || config->is_watched)
 		return LB_DIRECT_UNDECIDED;
 	frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 	action = lb_direct_fast(&env, config, director, &frame, &d, &server, &port);
@@ -151,7 +154,7 @@ lb_global int fl_direct_decided(struct xdp_md *ctx)
 	const struct lb_server *server = FL_LOOKUP(fl_servers, lb_conn_server(d->flow.conn.word));
 	const struct lb_frame frame = fl_frame(ctx, (uint8_t *)(long)ctx->data, (uint8_t *)(long)ctx->data_end);
 
-	if (!config || !director || !server || config->sample_mask ||
+	if (!config || !director || !server || config->is_watched ||
 	    (d->flow.conn.word & (LB_CONN_LOCAL | LB_CONN_COUNTED | LB_CONN_IPV6)) || !lb_direct_fast_kind(director, &frame) ||
 	    !lb_direct_fast_fits(&(struct lb_env){0}, server, &frame))
 		return LB_DIRECT_UNDECIDED;

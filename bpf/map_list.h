@@ -8,6 +8,7 @@
  *   X(id, name, kind, key, value, entries at full size, life, mapping)
  *
  * kind     TABLE is an mmapable array: the writer fills an entry in place, and publishes it with one store.
+ *          A HOLDER has room for a TABLE of one value, and BUFFERS for ring buffers. These take memory only once a reader adds them.
  * life     KEPT                   pinned by its name, so that a new daemon finds it
  *          GROWS(group, carry)    pinned; may start smaller (enum fl_size), and enum map_carry says how it is copied then
  *          RENEWED(group, carry)  pinned; a growth of that group, or of ANY, replaces it by one of the same size
@@ -21,6 +22,7 @@
 #include "bpf/sizes.h"
 #include "bpf/slots.h"
 #include "bpf/steer_limits.h"
+#include "lbtables/director/lb_event_types.h"
 #include "lbtables/frontend/lb_flood_types.h"
 #include "lbtables/frontend/lb_outcome_types.h"
 #include "lbtables/overlay/lb_overlay_types.h"
@@ -33,6 +35,9 @@ enum {
 	FL_INNER_LINKS_MAX = 64,
 	FL_LAST_ASKED = 1 << 12,
 };
+
+/* In fl_buffers: one for each watch, and the one that wakes the copies' thread. */
+enum { FL_BUFFER_DOORBELL = LB_WATCHES, FL_BUFFERS };
 
 /* In fl_inner_links: the families that the kernel forwards from the link. */
 enum { FL_INNER_IPV4 = 1, FL_INNER_IPV6 = 2 };
@@ -56,8 +61,8 @@ struct fl_encryption_status {
 };
 
 /* clang-format off */
-/* All objects that decide on packets or sockets have these. A reader needs those up to the samples; an earlier release may
- * lack any other. */
+/* All objects that decide on packets or sockets have these. A reader needs those up to the tasks' counters; an earlier release
+ * may lack any other. */
 #define FL_MESH_MAPS(X) \
 	X(CONFIG, fl_config, TABLE, uint32_t, struct lb_config, 1, RENEWED(ANY, BYTES), ALWAYS) \
 	X(PORTS, fl_ports, TABLE, uint32_t, struct lb_port, LB_PORTS_MAX, KEPT, AWAKE) \
@@ -73,7 +78,6 @@ struct fl_encryption_status {
 	X(BACKEND_STATS, fl_backend_stats, PER_CPU, uint32_t, struct lb_backend_counters, FL_BACKEND_ENTRIES, \
 	  GROWS(BACKENDS, COUNTERS), NEVER) \
 	X(TASK_STATS, fl_task_stats, PER_CPU, uint32_t, struct lb_task_counters, LB_TASKS_MAX, GROWS(TASKS, COUNTERS), NEVER) \
-	X(SAMPLES, fl_samples, RING, void, void, 1 << 18, KEPT, NEVER) \
 	X(ACCESS, fl_access, TABLE, uint32_t, struct lb_access, LB_ACCESS_ROWS, GROWS(ACCESS, BYTES), FRONT_AWAKE) \
 	X(SETTINGS, fl_settings, TABLE, uint32_t, struct lb_settings, LB_RINGS_DEFAULT, GROWS(RINGS, BYTES), FRONT_AWAKE) \
 	X(LOADS, fl_loads, TABLE, uint32_t, int64_t, LB_TASKS_MAX, GROWS(TASKS, BYTES), RARELY) /* the census corrects them */ \
@@ -91,6 +95,8 @@ struct fl_encryption_status {
 	X(COUNTERS, fl_counters, PER_CPU, uint32_t, struct fl_counters, 1, KEPT, NEVER) \
 	X(TASK_OUTCOMES, fl_task_outcomes, PER_CPU, uint32_t, struct lb_outcome_counters, LB_TASKS_MAX, \
 	  GROWS(TASKS, COUNTERS), NEVER) \
+	X(WATCHES, fl_watches, TABLE, uint32_t, struct lb_watches, 1, KEPT, NEVER) \
+	X(BUFFERS, fl_buffers, BUFFERS, uint32_t, void, FL_BUFFERS, KEPT, NEVER) \
 	X(PATHS, fl_paths, HASH, uint32_t, uint32_t, LB_PATHS_MAX, UNPINNED, NEVER) /* struct lb_path by VTEP */ \
 	/* a bit for each slot of fl_ipv6_tc that has a program */ \
 	X(FILLED, fl_filled, ARRAY, uint32_t, uint32_t, 1, UNPINNED, NEVER) \
@@ -142,6 +148,7 @@ struct fl_encryption_status {
 	X(SERVER_LOADS, fl_server_loads, TABLE, uint32_t, uint64_t, LB_SERVERS_MAX, RENEWED(CONNS, FLOWS), ALWAYS) \
 	X(DIRECTOR, fl_director, TABLE, uint32_t, struct lb_director, 1, RENEWED(CONNS, BYTES), ALWAYS) \
 	X(DIRECTOR_STATE, fl_director_state, TABLE, uint32_t, struct lb_director_state, 1, KEPT, ALWAYS) \
+	X(EVENTS, fl_events, HOLDER, uint32_t, struct lb_events, 1, KEPT, NEVER) \
 	X(SERVER_STATS, fl_server_stats, PER_CPU, uint32_t, struct lb_task_counters, LB_SERVERS_MAX, \
 	  GROWS(SERVERS, COUNTERS), NEVER) \
 	X(SERVER_OUTCOMES, fl_server_outcomes, PER_CPU, uint32_t, struct lb_outcome_counters, LB_SERVERS_MAX, \

@@ -7,7 +7,7 @@
 #include "bpf/hairpin.h"
 #include "bpf/new_address.h"
 #include "bpf/reset.h"
-#include "bpf/sample.h"
+#include "bpf/watch.h"
 #include "lbtables/mesh/lb_uplink.h"
 
 /* To another node, with a new outer header or over the one that is there. */
@@ -62,8 +62,8 @@ static __always_inline int fl_skb_act(struct __sk_buff *skb, const struct lb_con
 		lb_env_count(&env, v->reason);
 		if (!(config->flags & LB_CONFIG_TC_ALONE))
 			fl_count_beside_xdp(skb, config, v);
-		if (config->sample_mask)
-			fl_sample(skb, skb->len, v, 0);
+		if (config->is_watched)
+			fl_watch(skb, v, LB_HOOK_UPLINK);
 	}
 	switch (v->action) {
 	case LB_ENCAP:

@@ -5,7 +5,7 @@
  */
 #include "bpf/calls.h"
 #include "bpf/overlay_send.h"
-#include "bpf/sample.h"
+#include "bpf/watch.h"
 #include "bpf/vip_packet.h"
 
 /* On the host side of a task's link to an overlay network. */
@@ -31,8 +31,8 @@ int fl_overlay(struct __sk_buff *skb)
 	} else {
 		lb_env_count(&env, v->reason);
 	}
-	if (config->sample_mask)
-		fl_sample(skb, skb->len, v, 1);
+	if (config->is_watched)
+		fl_watch(skb, v, LB_HOOK_TASK);
 	switch (v->action) {
 	case LB_DELIVER_TRANSLATED:
 		return fl_vip_receive(skb, v->ifindex);
@@ -71,8 +71,8 @@ int fl_overlay_in(struct __sk_buff *skb)
 	if (v.reason == LB_REASON_TUNNEL_NOT_OURS)
 		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v.reason);
-	if (config->sample_mask)
-		fl_sample(skb, skb->len, &v, 0);
+	if (config->is_watched)
+		fl_watch(skb, &v, LB_HOOK_UPLINK);
 	if (v.action != LB_DELIVER && v.action != LB_DELIVER_TRANSLATED)
 		return v.action == LB_DROP ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	/* What is taken away lies behind the outer Ethernet header. */

@@ -54,6 +54,8 @@ static __always_inline bool fl_steered(struct xdp_md *ctx)
 	    lb_load16(data + 12) != LB_ETHERTYPE_IPV4_BE || ip[0] != 0x45 ||
 	    lb_load16(ip + 6) & LB_BE16(0x3fff))
 		return false;
+	if (config->is_watched) /* only the kernel's programs can show a packet */
+		return false;
 	udp = ip[9] == LB_PROTO_UDP;
 	if (!udp && ip[9] != LB_PROTO_TCP)
 		return false;

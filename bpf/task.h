@@ -4,7 +4,7 @@
 /* tc on the host side of a task's veth: what the task sends. */
 #include "bpf/calls.h"
 #include "bpf/reorder.h"
-#include "bpf/sample.h"
+#include "bpf/watch.h"
 #include "bpf/wireguard.h"
 #include "lbtables/mesh/lb_reply6.h"
 
@@ -34,8 +34,8 @@ int fl_task(struct __sk_buff *skb)
 	if (v->reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
 	lb_env_count(&env, v->reason);
-	if (config->sample_mask)
-		fl_sample(skb, skb->len, v, 1);
+	if (config->is_watched)
+		fl_watch(skb, v, LB_HOOK_TASK);
 	switch (v->action) {
 	case LB_TURN:
 		return (int)bpf_redirect(skb->ifindex, 0);

@@ -3,7 +3,7 @@ netlink_client_dep = declare_dependency(dependencies: mnl_dep,
   link_with: static_library('netlink_client', 'machine/netlink_client.c', dependencies: mnl_dep))
 # Likewise, for the benchmarks and tests that load BPF objects by themselves.
 maps_dep = declare_dependency(dependencies: [lbtables_dep, bpf_dep],
-  link_with: static_library('maps', 'kernel/load/earlier.c', 'kernel/load/entries.c', 'kernel/load/map_rows.c', 'kernel/load/maps.c', 'kernel/load/pins.c', 'kernel/load/sizes.c',
+  link_with: static_library('maps', 'kernel/load/earlier.c', 'kernel/load/entries.c', 'kernel/load/event_ring.c', 'kernel/load/map_rows.c', 'kernel/load/maps.c', 'kernel/load/pins.c', 'kernel/load/sizes.c',
     dependencies: [lbtables_dep, bpf_dep]))
 # Likewise, for the health checks.
 inject_dep = declare_dependency(link_with: static_library('inject', 'machine/inject.c', dependencies: lbtables_dep))
@@ -28,7 +28,10 @@ dataplane = static_library('dataplane',
   'kernel/apply/old_ports.c', 'kernel/apply/route_marks.c',
   'announce/offers.c', 'kernel/apply/routing.c', 'kernel/apply/server_routes.c', 'kernel/apply/sysctls.c', 'kernel/apply/tickles.c',
   'rehearsal.c', 'table_memory.c', 'sync/channel.c', 'sync/peers.c', 'sync/pinned.c', 'sync/roster.c', 'sync/sync.c',
-  'sync/lending.c', 'sync/sources.c',
+  'sync/intake.c', 'sync/lending.c', 'sync/probes.c', 'sync/sources.c', 'sync/succession.c',
+  'kernel/load/buffers.c', 'kernel/apply/flow_events.c', 'kernel/view/watch.c',
+  'connection_log/connection_log.c', 'connection_log/destination.c', 'connection_log/names.c',
+  'connection_log/status.c', 'connection_log/writer.c',
   'kernel/load/loader.c', 'kernel/load/object.c', 'kernel/load/object_overlay6.c', 'kernel/load/stages.c',
   'kernel/load/dispatcher.c', 'kernel/load/ownership.c', 'kernel/load/program_pins.c', 'kernel/load/tc_filter.c',
   'kernel/load/verifier.c',

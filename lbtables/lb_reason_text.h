@@ -23,7 +23,8 @@ static inline bool lb_reason_is_listed(uint32_t reason, bool has_servers)
 	return has_servers ||
 	       ((reason < LB_REASON_DIRECTOR_FIRST || reason >= LB_REASON_DIRECTOR_END) && reason != LB_REASON_DROP_SERVER_STALE &&
 		reason != LB_REASON_DROP_NO_REPLY && reason != LB_REASON_FLOW_HELD && reason != LB_REASON_AWAITS_COPY &&
-		reason != LB_REASON_RELAYED && reason != LB_REASON_SERVER_RETRIED && reason != LB_REASON_REFUSAL_WITHHELD);
+		reason != LB_REASON_RELAYED && reason != LB_REASON_SERVER_RETRIED && reason != LB_REASON_REFUSAL_WITHHELD &&
+		reason != LB_REASON_PAYLOAD_WITHHELD);
 }
 
 static inline const char *lb_reason_help(uint32_t reason)

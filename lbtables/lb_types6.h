@@ -95,12 +95,6 @@ struct lb_spilled6 {
 	struct lb_addr6 client;
 };
 
-/* A sample of an IPv6 packet has the whole addresses behind it. */
-struct lb_sample6 {
-	struct lb_sample sample;
-	struct lb_addr6 saddr, daddr;
-};
-
 /* A new front for a packet. The target replaces the packet's first bytes by it, and sets the EtherType. */
 struct lb_front {
 	uint8_t bytes[LB_IP6_LEN + 8 + LB_QUOTE6_MAX] __attribute__((aligned(8)));

@@ -140,7 +140,7 @@ static int close_flows(struct packet_bed *bed, const struct packet_case *c, uint
 
 	for (struct lb_conn *entry = t->conns; entry < conns_end(t); entry++)
 		if (entry->word)
-			entry->word = (entry->word | LB_CONN_FINS | LB_CONN_FINISHED) - ((uint64_t)RESTED_TICKS << 32);
+			entry->word = (entry->word | LB_CONN_FINISHED) - ((uint64_t)RESTED_TICKS << 32);
 	for (uint32_t i = 0; i < lb_lease_buckets(t->groups) * LB_LEASE_WAYS; i++) {
 		const uint64_t ticks = (LB_LEASE_TICKS - 1) << LB_LEASE_TICK_SHIFT;
 		struct lb_lease *lease = &t->leases[i / LB_LEASE_WAYS].way[i % LB_LEASE_WAYS];

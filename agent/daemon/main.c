@@ -262,6 +262,7 @@ static int open_worker(struct program *program, struct error *error)
 				      .pin_dir = s->pin_dir,
 				      .run_dir = s->run_dir,
 				      .cgroup = s->socket_cgroup ? s->socket_cgroup : "",
+				      .connection_log = s->connection_log,
 				      .dpdk_arguments = program->dpdk_arguments},
 		.registry = &program->registry,
 		.events = {.report = node_report,

@@ -18,6 +18,7 @@
 #include "agent/page/guard.h"
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
+#include "dataplane/connection_log.h"
 #include "dataplane/dataplane.h"
 
 enum kind { TEXT, LIST, FLAG, LEVEL };
@@ -58,6 +59,8 @@ static const struct setting table[] = {
     {"socket-cgroup", "DIR", "cgroup v2 in which processes reach published ports at localhost (default: the root)",
      AT(socket_cgroup), 0, TEXT, false},
     {"access-rules", "FILE", "access rules for published ports; reloaded on SIGHUP (default: " ACCESS_FILE ")", AT(access_rules), 0,
+     TEXT, false},
+    {"connection-log", "FILE", "for the services with \"log\": a full path, or journal (default: journal)", AT(connection_log), 0,
      TEXT, false},
     {"member-address", "HOST:PORT", "Raft listen address (default: 0.0.0.0:7946)", AT(member_address), 0, TEXT, false},
     {"metrics-addr", "HOST:PORT", "listen address of /metrics for Prometheus, e.g. 127.0.0.1:9323 (default: off)",
@@ -375,7 +378,10 @@ static int check_docker_socket(const char *path, struct error *error)
 static int check_data_plane(const struct settings *s, struct error *error)
 {
 	enum dp_uplink_mode mode;
+	struct error why;
 
+	if (s->connection_log && dp_log_check_destination(s->connection_log, &why))
+		return error_set(error, -EINVAL, "--connection-log: %.200s", why.message);
 	if (s->uplink_mode && !dp_uplink_mode_parse(s->uplink_mode, &mode))
 		return error_set(error, -EINVAL, "--uplink-mode %.40s: auto, xdp and tc are known", s->uplink_mode);
 	if (s->dataplane && strcmp(s->dataplane, "xdp") != 0 && strcmp(s->dataplane, "dpdk") != 0)

@@ -31,7 +31,7 @@ struct settings {
 	const char *page_address;  /* HOST:PORT of the live page; NULL: there is none */
 	const char *page_token_file; /* NULL: no token is asked for */
 	const char *uplink;        /* NULL: the one that has the node's address */
-	const char *uplink_mode, *dataplane, *dpdk, *pin_dir, *socket_cgroup;
+	const char *uplink_mode, *dataplane, *dpdk, *pin_dir, *socket_cgroup, *connection_log;
 	const char *access_rules; /* file; NULL: ACCESS_FILE, if it is there */
 	const char *member_address; /* where managers hear each other: HOST:PORT */
 	const char *metrics_address; /* of /metrics: HOST:PORT; NULL: there is none */

@@ -14,6 +14,7 @@
 #include "agent/metrics/page.h"
 #include "agent/metrics/servers.h"
 #include "agent/metrics/resolved.h"
+#include "agent/metrics/connection_log.h"
 #include "agent/metrics/sync.h"
 #include "agent/metrics/verdicts.h"
 #include "dataplane/outcomes.h"
@@ -596,6 +597,7 @@ static void print(struct data_plane_metrics *metrics, bool has_histograms, FILE 
 	ledger_end(&metrics->ledger, run_dir);
 	addresses_print(metrics->pin_dir, page);
 	sync_print(metrics->pin_dir, page);
+	connection_log_print(metrics->pin_dir, page);
 	resolved_print(metrics->run_dir ?: DP_RUN_DIR, page);
 	server_list_free(&r.servers);
 	names_free(r.names);

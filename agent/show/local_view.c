@@ -20,43 +20,45 @@
 #include "agent/show/local_view.h"
 #include "agent/show/show.h"
 #include "agent/show/trace.h"
+#include "agent/show/watch/watch.h"
 #include "dataplane/addresses.h"
 #include "lbtables/packet/lb_packet.h"
 
-const char local_view_usage[] =
-    "Usage: fairlead COMMAND [OPTIONS]\n"
-    "\n"
-    "  services          published ports: target, return mode, ring generation and checksum\n"
-    "  backends          backends and servers: state, health, weight, connections, traffic\n"
-    "  addresses         announced addresses: holders, routes and conflicts\n"
-    "  counters          packets by verdict\n"
-    "  flows             connections of tasks on this node, and connections to servers\n"
-    "  dataplane show    the active driver and hook, the self-test, the state of fairlead-dpdk\n"
-    "  doctor            test this node, and name what costs speed or safety, with its cure\n"
-    "  usage             used and total capacity of the tables\n"
-    "  trace             explain the forwarding decision for one packet:\n"
-    "                    --src ADDRESS:PORT --dst NODE|ADDRESS:PORT [--udp] [--mid-flow]\n"
-    "                    [--size PAYLOAD]; an IPv6 address is written as [ADDRESS]:PORT\n"
-    "                    or for a task's connection: --from TASK --dst NAME|ADDRESS:PORT\n"
-    "  names [TASK]      DNS records that all tasks, or one, can resolve\n"
-    "  watch             verdicts of sampled packets, live: [--one-in N] (a power of two)\n"
-    "  reload            static mode: check the mesh file and apply it\n"
-    "  detach            detach the data plane from this node\n"
-    "\n"
-    "      --service NAME    services, backends, flows: show only this service\n"
-    "      --limit N         flows, watch: print at most N entries\n"
-    "      --json            services, backends, counters, flows, dataplane, names,\n"
-    "                        addresses, doctor, trace --from: print JSON\n"
-    "      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"
-    "      --run-dir DIR     runtime directory of the daemon (default: /run/fairlead)\n"
-    "      --version, --help\n";
+const char local_view_usage[] = "Usage: fairlead COMMAND [OPTIONS]\n"
+				"\n"
+				"  services          published ports: target, return mode, ring generation and checksum\n"
+				"  backends          backends and servers: state, health, weight, connections, traffic\n"
+				"  addresses         announced addresses: holders, routes and conflicts\n"
+				"  counters          packets by verdict\n"
+				"  flows             connections of tasks on this node, and connections to servers\n"
+				"  dataplane show    the active driver and hook, the self-test, the state of fairlead-dpdk\n"
+				"  doctor            test this node, and name what costs speed or safety, with its cure\n"
+				"  usage             used and total capacity of the tables\n"
+				"  trace             explain the forwarding decision for one packet:\n"
+				"                    --src ADDRESS:PORT --dst NODE|ADDRESS:PORT [--udp] [--mid-flow]\n"
+				"                    [--size PAYLOAD]; an IPv6 address is written as [ADDRESS]:PORT\n"
+				"                    or for a task's connection: --from TASK --dst NAME|ADDRESS:PORT\n"
+				"  names [TASK]      DNS records that all tasks, or one, can resolve\n"
+				"  watch             packets and their verdicts, live: [--client ADDRESS[/LENGTH]]\n"
+				"                    [--server ADDRESS] [--dropped] [--one-in N] (a power of two)\n"
+				"                    [-w FILE|-] writes pcapng, for tcpdump and Wireshark\n"
+				"  reload            static mode: check the mesh file and apply it\n"
+				"  detach            detach the data plane from this node\n"
+				"\n"
+				"      --service NAME    services, backends, flows, watch: show only this service\n"
+				"      --limit N         flows, watch: print at most N entries\n"
+				"      --json            services, backends, counters, flows, dataplane, names,\n"
+				"                        addresses, doctor, trace --from: print JSON\n"
+				"      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"
+				"      --run-dir DIR     runtime directory of the daemon (default: /run/fairlead)\n"
+				"      --version, --help\n";
 
 enum { NAME_SIZE = 256 }; /* of DNS, with its end */
 
 struct options {
 	const char *pin_dir, *run_dir, *src, *dst, *from, *task;
 	struct show show;
-	uint32_t one_in;
+	struct watch_options watch;
 	uint16_t size;
 	bool udp, mid_flow;
 };
@@ -188,7 +190,7 @@ static int run(const char *command, struct options *o)
 	if (!strcmp(command, "usage"))
 		return show_usage(&o->show);
 	if (!strcmp(command, "watch"))
-		return show_watch(&o->show, o->one_in);
+		return show_watch(&o->show, &o->watch);
 	return o->from || !strcmp(command, "names") ? run_about_tasks(command, o) : trace(o);
 }
 
@@ -250,6 +252,18 @@ static int parse_option(struct options *o, int option)
 	case 'f':
 		o->show.filter = optarg;
 		return 0;
+	case 'c':
+		o->watch.client = optarg;
+		return 0;
+	case 'S':
+		o->watch.server = optarg;
+		return 0;
+	case 'D':
+		o->watch.only_dropped = true;
+		return 0;
+	case 'w':
+		o->watch.file = optarg;
+		return 0;
 	case 'j':
 		o->show.json = true;
 		return 0;
@@ -271,7 +285,7 @@ static int parse_option(struct options *o, int option)
 	case 'o':
 		if (!parse_number(optarg, 1 << 20, &number) || !number || number & (number - 1))
 			return complain("--one-in needs a power of two, not ", optarg);
-		o->one_in = (uint32_t)number;
+		o->watch.one_in = (uint32_t)number;
 		return 0;
 	default:
 		return 2;
@@ -309,6 +323,11 @@ static int detach(const struct options *o, struct error *error)
 	return err ? err : firewall_remove(error);
 }
 
+static bool has_watch_options(const struct watch_options *o)
+{
+	return o->client || o->server || o->only_dropped || o->file;
+}
+
 int local_view_run(const struct local_view_program *caller, int argc, char **argv)
 {
 	static const struct option options[] = {
@@ -323,17 +342,21 @@ int local_view_run(const struct local_view_program *caller, int argc, char **arg
 	    {"limit", required_argument, NULL, 'l'},
 	    {"size", required_argument, NULL, 'z'},
 	    {"one-in", required_argument, NULL, 'o'},
+	    {"client", required_argument, NULL, 'c'},
+	    {"server", required_argument, NULL, 'S'},
+	    {"dropped", no_argument, NULL, 'D'},
+	    {"write", required_argument, NULL, 'w'},
 	    {"version", no_argument, NULL, 'v'},
 	    {"from", required_argument, NULL, 't'},
 	    {"help", no_argument, NULL, 'h'},
 	    {0},
 	};
-	struct options o = {.run_dir = "/run/fairlead", .one_in = 1};
+	struct options o = {.run_dir = "/run/fairlead", .watch.one_in = 1};
 	struct error error = {0};
 	int option, code;
 
 	program = caller;
-	while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
+	while ((option = getopt_long(argc, argv, "w:", options, NULL)) != -1) {
 		if (option == 'v') {
 			printf("%s %s\n", program->name, build_version);
 			return 0;
@@ -354,6 +377,8 @@ int local_view_run(const struct local_view_program *caller, int argc, char **arg
 	if (optind != argc - 1)
 		return complain(optind < argc ? "too many arguments: " : "which command?",
 				optind < argc ? argv[optind + 1] : "");
+	if (has_watch_options(&o.watch) && strcmp(argv[optind], "watch") != 0)
+		return complain("--client, --server, --dropped and -w are options of watch, not of ", argv[optind]);
 	if (!strcmp(argv[optind], "detach")) {
 		if (!detach(&o, &error))
 			return 0;

@@ -4,5 +4,6 @@ local_view_deps = [mesh_file_dep, dataplane_dep, firewall_dep, server_list_dep, 
 local_view_lib = static_library('local_view', 'addresses.c', 'dial.c', 'family.c', 'flows.c', 'local_view.c', 'outcomes.c', 'resolve.c', 'show.c', 'task_view.c', 'tasks.c', 'trace.c',
   'dataplane.c', 'doctor/doctor.c', 'doctor/findings.c', 'doctor/findings_nics.c', 'doctor/findings_peers.c', 'doctor/host.c',
   'doctor/paths.c', 'doctor/uplink.c', 'doctor/findings_servers.c', 'doctor/servers.c', 'servers.c', 'trace_floods.c', 'trace_servers.c',
-  'doctor/findings_ipv6.c', 'doctor/ipv6.c', 'doctor/findings_sync.c', 'doctor/settings.c', dependencies: local_view_deps)
+  'doctor/findings_ipv6.c', 'doctor/ipv6.c', 'doctor/findings_log.c', 'doctor/findings_sync.c', 'doctor/settings.c',
+  'watch/filter.c', 'watch/packet.c', 'watch/pcapng.c', 'watch/watch.c', dependencies: local_view_deps)
 local_view_dep = declare_dependency(link_with: local_view_lib, dependencies: local_view_deps)

@@ -5,15 +5,12 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <net/if.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/show/outcomes.h"
 #include "agent/show/servers.h"
 #include "control/base/clock.h"
-#include "dataplane/view_ipv6.h"
-#include "lbtables/director/ends.h"
 #include "dataplane/vtep6.h"
 #include "lbtables/write/flows.h"
 #include "lbtables/write/frontends.h"
@@ -490,62 +487,4 @@ int show_usage(const struct show *s)
 	show_servers_usage(s);
 	printf("uplink: %s, %s, MTU %u\n", show_uplink_name(s, uplink), show_uplink_mode(s), t->config->uplink_mtu);
 	return 0;
-}
-
-static volatile sig_atomic_t stopped;
-
-static void on_interrupt(int number)
-{
-	(void)number;
-	stopped = 1;
-}
-
-struct watching {
-	const struct show *show;
-	uint64_t seen;
-};
-
-static void sample_endpoint(char text[IP_ENDPOINT_SIZE], const struct lb_addr6 *addr6, uint32_t addr_be, uint16_t port_be)
-{
-	char address[INET6_ADDRSTRLEN];
-
-	if (addr6)
-		snprintf(text, IP_ENDPOINT_SIZE, "[%s]:%u", inet_ntop(AF_INET6, addr6, address, sizeof(address)), ntohs(port_be));
-	else
-		snprintf(text, IP_ENDPOINT_SIZE, "%s:%u", show_ip(addr_be), ntohs(port_be));
-}
-
-static int on_sample(void *context, const struct lb_sample *sample)
-{
-	struct watching *w = context;
-	const bool directed = sample->hook == LB_SAMPLE_DIRECTOR;
-	const struct lb_server *servers = w->show->tables->director.servers;
-	const struct lb_sample6 *whole = dp_view_sample6(sample);
-	char from[IP_ENDPOINT_SIZE], to[IP_ENDPOINT_SIZE];
-
-	sample_endpoint(from, whole ? &whole->saddr : NULL, sample->saddr_be, sample->sport_be);
-	sample_endpoint(to, whole ? &whole->daddr : NULL, sample->daddr_be, sample->dport_be);
-	printf("%12.6f %-6s proto %-3u %-21s -> %-21s %5u bytes  %-20s %s",
-	       (double)sample->time_ns / 1e9, directed ? "server" : sample->hook ? "task" : "uplink", sample->proto, from,
-	       to, sample->length, lb_reason_name(sample->reason), lb_reason_help(sample->reason));
-	if (directed && servers && sample->backend && sample->backend < LB_SERVERS_MAX)
-		printf(" (%s, %s)", ip_address_text(ip_address_of6(director_server_address(&servers[sample->backend]))).text,
-		       director_forward_name(servers[sample->backend].forward));
-	putchar('\n');
-	fflush(stdout);
-	return stopped || (w->show->limit && ++w->seen >= w->show->limit);
-}
-
-int show_watch(struct show *s, uint32_t one_in)
-{
-	struct watching w = {.show = s};
-	struct sigaction action = {.sa_handler = on_interrupt};
-	struct error error = {0};
-
-	sigaction(SIGINT, &action, NULL);
-	sigaction(SIGTERM, &action, NULL);
-	if (!dp_view_samples(s->view, one_in, on_sample, &w, &error))
-		return 0;
-	fprintf(stderr, "fairlead: %s\n", error.message);
-	return 1;
 }

@@ -14,7 +14,7 @@ struct show {
 	struct names *names;
 	struct server_list servers;
 	bool json;
-	uint64_t limit;     /* flows, samples: at most so many; 0: no limit */
+	uint64_t limit;     /* flows, packets: at most so many; 0: no limit */
 	const char *filter; /* service's name; NULL: all */
 };
 
@@ -24,7 +24,6 @@ int show_counters(const struct show *s);
 int show_flows(const struct show *s);
 int show_usage(const struct show *s);
 int show_dataplane(const struct show *s);
-int show_watch(struct show *s, uint32_t one_in);
 
 /* Does --service let it through? service may be NULL. */
 bool show_is_wanted(const struct show *s, const char *service);

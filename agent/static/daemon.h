@@ -8,7 +8,7 @@
 enum { DPDK_ARGUMENTS_MAX = 32 };
 
 struct static_options {
-	const char *file, *node, *uplink, *pin_dir, *run_dir, *cgroup, *access_rules;
+	const char *file, *node, *uplink, *pin_dir, *run_dir, *cgroup, *access_rules, *connection_log;
 	const char *state_dir;       /* static mode's own folder in --state-dir; NULL: nothing outlives a boot */
 	const char *metrics_address; /* NULL: there are none */
 	const struct dataplane_ops *ops;

@@ -10,6 +10,7 @@
 #include "agent/metrics/server.h"
 #include "agent/static/daemon.h"
 #include "agent/static/running.h"
+#include "dataplane/connection_log.h"
 #include "dataplane/version.h"
 
 static const char usage[] =
@@ -101,6 +102,7 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 	    {"dpdk", required_argument, NULL, 'k'},
 	    {"uplink-mode", required_argument, NULL, 'm'},
 	    {"access-rules", required_argument, NULL, 'a'},
+	    {"connection-log", required_argument, NULL, 'L'},
 	    {"metrics-addr", required_argument, NULL, 'M'},
 	    {"page-addr", required_argument, NULL, 'P'},
 	    {"page-token-file", required_argument, NULL, 'T'},
@@ -142,6 +144,13 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 			break;
 		case 'a':
 			d.access_rules = optarg;
+			break;
+		case 'L':
+			d.connection_log = optarg;
+			if (dp_log_check_destination(optarg, &error)) {
+				static_log("--connection-log: %s", error.message);
+				return 2;
+			}
 			break;
 		case 'M':
 			d.metrics_address = optarg;

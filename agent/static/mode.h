@@ -18,6 +18,8 @@
 	"                        (default: xdp)\n"                                                       \
 	"      --dpdk ARGS       arguments for fairlead-dpdk, e.g. \"--cores 2,3 --huge\"\n"             \
 	"      --access-rules FILE  access rules for published ports (default: " ACCESS_FILE ")\n"       \
+	"      --connection-log FILE  for the services with \"log\": a full path, or journal\n"          \
+	"                        (default: journal)\n"                                                   \
 	"      --metrics-addr HOST:PORT  listen address of /metrics for Prometheus (default: off)\n"     \
 	"      --page-addr HOST:PORT  listen address of the live page (default: off)\n"                  \
 	"      --page-token-file FILE  file with the access token of the live page\n"                    \

@@ -86,6 +86,7 @@ static int open_library(struct running *r, const struct mesh *mesh, struct error
 						 .pin_dir = o->pin_dir,
 						 .run_dir = o->run_dir,
 						 .cgroup = o->cgroup,
+						 .connection_log = o->connection_log,
 						 .log = log_line,
 						 .max_flows = mesh->flows_max,
 						 .max_slots = mesh->slots_max,

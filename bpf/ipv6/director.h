@@ -140,15 +140,4 @@ lb_global int fl_direct6_rewrite(LB_ENV_HOOK *ctx)
 	return (d6->ipv6 ? fl_direct6_write_ipv6(ctx, LB_ETH_LEN, 1) : fl_direct6_write_ipv4(ctx)) &&
 	       lb_direct6_front(&env, ctx, &s->d);
 }
-
-/* For `fairlead watch`, before the packet changes. */
-lb_global int fl_direct6_sample(LB_ENV_HOOK *ctx, uint32_t ipv6, uint32_t action, uint32_t length)
-{
-	const struct fl_directed *s = FL_CPU(directed);
-
-	if (!ipv6)
-		return fl_direct_sample(action, length);
-	return fl_sample6(ctx, LB_ETH_LEN, length, LB_SAMPLE_DIRECTOR << 16 | (uint32_t)s->d.reason << 8 | action,
-			  lb_conn_server(s->d.flow.conn.word));
-}
 #endif

@@ -127,6 +127,7 @@ lb_global int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
 	const struct fl_directed *s = FL_CPU(directed);
 	struct lb_env env = {0};
 
+	lb_direct_report_refusal(&env, &s->d);
 	if (action == LB_DIRECT_DROP)
 		return fl_drop_or_hold(skb, s->d.reason);
 	lb_env_count(&env, s->d.reason);
@@ -166,13 +167,31 @@ static __always_inline int fl_direct6_fit_request(struct __sk_buff *skb, struct 
 		   : lb_direct_drop(&s->d, LB_REASON_DROP_SERVER_ROUTE);
 }
 
+/* routed: as for fl_skb_to_server_client6. Returns an action of tc. */
+static __always_inline int fl_skb_direct6_send(struct __sk_buff *skb, int action, bool routed)
+{
+	switch (action) {
+	case LB_DIRECT_TO_SERVER:
+		return fl_skb_to_server6(skb);
+	case LB_DIRECT_TO_CLIENT:
+		return fl_skb_to_server_client6(skb, routed);
+	case LB_DIRECT_TO_NODE:
+		return fl_direct6_write_ipv6(skb, LB_ETH_LEN, 0) ? fl_skb_to_node(skb) : TC_ACT_SHOT;
+	case LB_DIRECT_RELAY:
+		return fl_skb_relay6(skb);
+	default:
+		if (skb->protocol == LB_ETHERTYPE_IPV6_BE)
+			return fl_skb_direct_refuse6(skb, (uint32_t)action);
+		return fl_skb_direct_refuse(skb, action);
+	}
+}
+
 /* Carries out the verdict of a lookup. Returns an action of tc. */
 lb_global int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 {
 	const struct lb_directed6 *d6 = FL_CPU(directed6);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct fl_directed *s = FL_CPU(directed);
-	const bool ipv6 = skb->protocol == LB_ETHERTYPE_IPV6_BE;
 	struct lb_env env = {0};
 	bool routed = false;
 
@@ -185,20 +204,9 @@ lb_global int fl_skb_direct6_act(struct __sk_buff *skb, int action)
 	else if (action == LB_DIRECT_TO_SERVER)
 		action = fl_direct6_fit_request(skb, s, d6);
 	action = action == LB_DIRECT_IPV6 ? LB_DIRECT_DROP : lb_direct6_answer(&s->d, d6, action);
-	if (config->sample_mask)
-		fl_direct6_sample(skb, ipv6, (uint32_t)action, skb->len);
-	switch (action) {
-	case LB_DIRECT_TO_SERVER:
-		return fl_skb_to_server6(skb);
-	case LB_DIRECT_TO_CLIENT:
-		return fl_skb_to_server_client6(skb, routed);
-	case LB_DIRECT_TO_NODE:
-		return fl_direct6_write_ipv6(skb, LB_ETH_LEN, 0) ? fl_skb_to_node(skb) : TC_ACT_SHOT;
-	case LB_DIRECT_RELAY:
-		return fl_skb_relay6(skb);
-	default:
-		return ipv6 ? fl_skb_direct_refuse6(skb, (uint32_t)action) : fl_skb_direct_refuse(skb, action);
-	}
+	if (config->is_watched)
+		fl_watch_arrival(skb, (uint32_t)action, LB_ETH_LEN);
+	return fl_skb_depart(skb, fl_skb_direct6_send(skb, action, routed));
 }
 
 /* By fl_cpu.directed.fib. Inlined, it would need too much of the caller's stack. */
@@ -221,7 +229,7 @@ lb_global int fl_direct6_fast_skb(struct __sk_buff *skb)
 	struct lb_directed d;
 	int action;
 
-	if (!config || !director || (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_OUTGOING)) || config->sample_mask)
+	if (!config || !director || (config->flags & (LB_CONFIG_IPSEC | LB_CONFIG_OUTGOING)) || config->is_watched)
 		return FL_SKB_UNDECIDED;
 	action = lb_direct6_fast(&env, config, director, &frame, &d, d6, &server);
 	if (action == LB_DIRECT_TO_CLIENT && lb_node_port_stops_datagram(&env, skb, &d.flow.conn))
@@ -324,8 +332,12 @@ int fl_local6(struct __sk_buff *skb)
 		lb_parse6(&env, skb, at, false);
 		action = fl_local6_find(skb, at, action);
 	}
-	if (action == LB_DIRECT_TO_CLIENT && lb_direct6_route(&env, &FL_CPU(directed)->d) == LB_DIRECT_TO_CLIENT)
+	if (action == LB_DIRECT_TO_CLIENT && lb_direct6_route(&env, &FL_CPU(directed)->d) == LB_DIRECT_TO_CLIENT) {
+		if (fl_is_watched())
+			fl_watch_arrival(skb, LB_DIRECT_TO_CLIENT, at);
 		fl_direct6_write_ipv6(skb, at, 0);
+		fl_skb_depart(skb, TC_ACT_UNSPEC);
+	}
 	return fl_skb_local_verdict(action);
 }
 

@@ -60,7 +60,7 @@ lb_global int fl_direct6_way(struct xdp_md *ctx)
 }
 
 /* Carries out the verdict of a lookup. Returns an action of XDP. */
-lb_global int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
+lb_global int fl_direct6_act(struct xdp_md *ctx, int action)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
@@ -74,9 +74,10 @@ lb_global int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
 		action = lb_direct6_route(&env, &s->d);
 	if (action != LB_DIRECT_DROP && ((action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT) || !fl_direct6_way(ctx)))
 		return XDP_PASS;
-	if (config->sample_mask)
-		fl_direct6_sample(ctx, ipv6, (uint32_t)action, (uint32_t)bpf_xdp_get_buff_len(ctx));
+	if (config->is_watched)
+		fl_watch_arrival(ctx, (uint32_t)action, LB_ETH_LEN);
 	if (action == LB_DIRECT_DROP) {
+		lb_direct_report_refusal(&env, &s->d);
 		lb_env_count(&env, s->d.reason);
 		return XDP_DROP;
 	}
@@ -87,6 +88,8 @@ lb_global int fl_direct6_act(struct xdp_md *ctx, int action, uint32_t ipv6)
 		return XDP_DROP;
 	lb_copy_mac(data, s->fib.dmac);
 	lb_copy_mac(data + LB_ETH_SOURCE, s->fib.smac);
+	if (config->is_watched)
+		fl_watch_departure(ctx);
 	return fl_xmit(config, ctx->ingress_ifindex);
 }
 
@@ -120,7 +123,7 @@ lb_global int fl_direct6_fast(struct xdp_md *ctx)
 	struct lb_directed d;
 	int action;
 
-	if (!config || !director || (config->flags & LB_CONFIG_OUTGOING) || config->sample_mask)
+	if (!config || !director || (config->flags & LB_CONFIG_OUTGOING) || config->is_watched)
 		return LB_DIRECT_UNDECIDED;
 	action = lb_direct6_fast(&env, config, director, &frame, &d, d6, &server);
 	if (action == LB_DIRECT_TO_CLIENT && lb_node_port_stops_datagram(&env, ctx, &d.flow.conn))
@@ -157,7 +160,7 @@ static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
 	if (!config || (config->flags & LB_CONFIG_NEEDS_KERNEL) || data + LB_AT_L4 > (const uint8_t *)(long)ctx->data_end)
 		return XDP_PASS;
 	if (lb_load16(data + LB_ETH_TYPE) != LB_ETHERTYPE_IPV6_BE)
-		return fl_direct6_act(ctx, fl_direct6_open(ctx, fl_direct6_resume(ctx, 0), 0), false);
+		return fl_direct6_act(ctx, fl_direct6_open(ctx, fl_direct6_resume(ctx, 0), 0));
 	action = fl_direct6_fast(ctx);
 	if (action != LB_DIRECT_UNDECIDED)
 		return action;
@@ -165,7 +168,7 @@ static __always_inline int fl_direct6_untagged(struct xdp_md *ctx)
 	if (action)
 		return action;
 	action = fl_direct6_open(ctx, fl_direct6_find(ctx, fl_is_addressed(ctx)), 0);
-	return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : fl_direct6_act(ctx, action, true);
+	return action == LB_DIRECT_SKIP ? FL_NOT_DIRECTED : fl_direct6_act(ctx, action);
 }
 
 static __always_inline int fl_direct6_tagged(struct xdp_md *ctx, void *calls)

@@ -111,7 +111,7 @@ int fl_overlay6(struct __sk_buff *skb)
 	}
 	if (v->reason == LB_REASON_NOT_OURS)
 		return TC_ACT_UNSPEC;
-	fl_count6(skb, config, v, false, skb->len, 1);
+	fl_count6(skb, config, v, LB_HOOK_TASK);
 	switch (v->action) {
 	case LB_DELIVER:
 	case LB_DELIVER_TRANSLATED:
@@ -146,7 +146,7 @@ int fl_overlay6_arrived(struct __sk_buff *skb)
 	fl_overlay6_decide_tunnel(skb);
 	if (v->reason == LB_REASON_TUNNEL_NOT_OURS)
 		return TC_ACT_UNSPEC;
-	fl_count6(skb, config, v, true, skb->len, 0);
+	fl_count6(skb, config, v, LB_HOOK_UPLINK);
 	if (!v->strip)
 		return v->action == LB_DROP ? TC_ACT_SHOT : TC_ACT_UNSPEC;
 	if (!fl_skb_strip(skb))

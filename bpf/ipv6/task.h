@@ -24,15 +24,11 @@ lb_global int fl_reply6_translated(struct __sk_buff *skb)
 }
 
 /* Makes a rewritten IPv4 reply an IPv6 one. */
-static __always_inline bool fl_reply_to_ipv6(struct __sk_buff *skb, const struct lb_config *config)
+static __always_inline bool fl_reply_to_ipv6(struct __sk_buff *skb)
 {
 	struct lb_env env = {0};
 
-	if (!lb_to_ipv6(&env, skb) || !fl_skb_put_front(skb))
-		return false;
-	if (config->sample_mask)
-		lb_parse6(&env, skb, LB_ETH_LEN, true);
-	return true;
+	return lb_to_ipv6(&env, skb) && fl_skb_put_front(skb);
 }
 
 lb_global int fl_reply6_send(struct __sk_buff *skb)
@@ -47,11 +43,11 @@ lb_global int fl_reply6_send(struct __sk_buff *skb)
 	sends = v->action == LB_REPLY || v->action == LB_REPLY_TUNNEL;
 	if (sends) {
 		fl_skb_checksum(skb, v);
-		if (skb->protocol != LB_ETHERTYPE_IPV6_BE && !fl_reply_to_ipv6(skb, config))
+		if (skb->protocol != LB_ETHERTYPE_IPV6_BE && !fl_reply_to_ipv6(skb))
 			return TC_ACT_SHOT;
 	}
 	if (skb->protocol == LB_ETHERTYPE_IPV6_BE)
-		fl_count6(skb, config, v, false, skb->len, 1);
+		fl_count6(skb, config, v, LB_HOOK_TASK);
 	else
 		lb_env_count(&(struct lb_env){0}, v->reason);
 	switch (v->action) {

@@ -92,8 +92,7 @@ lb_global int fl_xdp_icmp6(struct xdp_md *ctx, uint32_t kind, uint32_t mtu)
 	       !bpf_xdp_adjust_head(ctx, -(LB_IP6_LEN + LB_ICMP_LEN)) && fl_xdp_replace6(ctx, false);
 }
 
-static __always_inline int fl_xdp_syn_ack6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v,
-					   uint32_t length)
+static __always_inline int fl_xdp_syn_ack6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v)
 {
 	union lb_backend *scratch = FL_CPU(outer);
 	const struct lb_packet6 *p6 = FL_CPU(packet6);
@@ -108,14 +107,14 @@ static __always_inline int fl_xdp_syn_ack6(struct xdp_md *ctx, const struct lb_c
 		lb_rate_refund(&(struct lb_env){0}, a);
 		return XDP_PASS;
 	}
-	fl_count6(ctx, config, v, v->strip, length, 0);
+	fl_count6(ctx, config, v, LB_HOOK_UPLINK);
 	if (!v->vtep_be && v->strip && bpf_xdp_adjust_head(ctx, LB_OUTER_LEN))
 		return XDP_DROP;
 	return fl_xdp_replace6(ctx, v->vtep_be != 0) ? fl_xmit(config, ctx->ingress_ifindex) : XDP_DROP;
 }
 
 /* Carries out this CPU's verdict, as fl_xdp_act. */
-lb_global int fl_xdp_act6(struct xdp_md *ctx, uint32_t tunnelled)
+lb_global int fl_xdp_act6(struct xdp_md *ctx)
 {
 	const struct lb_verdict *v = FL_CPU(verdict);
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
@@ -124,11 +123,11 @@ lb_global int fl_xdp_act6(struct xdp_md *ctx, uint32_t tunnelled)
 	if (!config)
 		return XDP_PASS;
 	if (v->action == LB_SYN_ACK)
-		return fl_xdp_syn_ack6(ctx, config, v, length);
+		return fl_xdp_syn_ack6(ctx, config, v);
 	if (v->reason == LB_REASON_NOT_OURS || (v->action == LB_ICMP && (v->strip || !fl_xdp_may_turn(config))) ||
 	    (v->action == LB_RETURN && !fl_xdp_route6(ctx)))
 		return XDP_PASS;
-	fl_count6(ctx, config, v, tunnelled, length, 0);
+	fl_count6(ctx, config, v, LB_HOOK_UPLINK);
 	switch (v->action) {
 	case LB_ENCAP:
 		return fl_xdp_outer6(ctx, config, v, length);
@@ -196,7 +195,7 @@ static __always_inline int fl_decide6(struct xdp_md *ctx, bool outgoing)
 		lb_arrive(&env, ctx);
 		fl_decide6_end(ctx);
 	}
-	return fl_xdp_act6(ctx, tunnelled);
+	return fl_xdp_act6(ctx);
 }
 
 static __always_inline int fl_delivered6(struct xdp_md *ctx, const struct lb_config *config, const struct lb_verdict *v)
@@ -267,7 +266,7 @@ static __always_inline int fl_uplink6_untagged(struct xdp_md *ctx)
 		return XDP_PASS;
 	if (fl_is_for_forwarder6(ctx))
 		return (int)bpf_redirect_map(&xsks_map, ctx->rx_queue_index, 0);
-	if (!config->sample_mask && !(config->flags & LB_CONFIG_OUTGOING)) {
+	if (!config->is_watched && !(config->flags & LB_CONFIG_OUTGOING)) {
 		const struct lb_frame frame = lb_env_frame((struct lb_env *)0, ctx);
 
 		if (lb_is_ipv6_frame(&frame))

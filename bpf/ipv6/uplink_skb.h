@@ -96,7 +96,7 @@ lb_global int fl_skb_act6(struct __sk_buff *skb, uint32_t tunnelled)
 	/* XDP has counted what the decision leaves to the kernel. */
 	if (v.action != LB_PASS || config->flags & (LB_CONFIG_TC_ALONE | LB_CONFIG_NEEDS_KERNEL) ||
 	    skb->ifindex != config->uplink_ifindex) {
-		fl_count6(skb, config, &v, tunnelled, skb->len, 0);
+		fl_count6(skb, config, &v, LB_HOOK_UPLINK);
 		if (!(config->flags & LB_CONFIG_TC_ALONE))
 			fl_count_beside_xdp(skb, config, &v);
 	}

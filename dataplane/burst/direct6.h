@@ -81,6 +81,7 @@ static void refuse(struct forwarder *f, struct directed *x, int action, struct f
 	} else if (action == LB_DIRECT_RESET
 		       ? lb_make_reset6(env, &x->frame, LB_ETH_LEN)
 		       : lb_make_icmp6(env, &x->frame, LB_ETH_LEN, lb_icmp6_kind(x->d.icmp_type, x->d.icmp_code), x->d.icmp_mtu)) {
+		lb_direct_report_refusal(env, &x->d);
 		lb_env_count(env, x->d.reason);
 		burst_answer6(f, x->m, false, x->d.reason, done);
 	} else {

@@ -3,6 +3,7 @@
 #define FL_DATAPLANE_BURST_DIRECTOR_ENV_H
 /* The director's accessors, and the steps that direct.h and direct6.h share. */
 #define LB_ENV_DIRECTOR(env) (&(env)->tables->director)
+#define LB_ENV_EVENTS(env)   ((env)->tables->director.events)
 #include "lbtables/director/lb_director_env_tables.h"
 
 lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, uint32_t id)
@@ -71,6 +72,8 @@ static inline void direct_answer(struct forwarder *f, struct directed *x, struct
 /* Any verdict on an IPv4 frame that does not forward it. */
 static inline void direct_refuse(struct forwarder *f, struct directed *x, int action, struct forwarded *done)
 {
+	if (action == LB_DIRECT_ICMP || action == LB_DIRECT_DROP)
+		lb_direct_report_refusal(&f->env, &x->d);
 	if (action == LB_DIRECT_ICMP) {
 		direct_answer(f, x, done);
 	} else if (action == LB_DIRECT_CUT) {

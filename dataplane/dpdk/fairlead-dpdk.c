@@ -25,6 +25,7 @@
 #include "dataplane/dpdk/telemetry.h"
 #include "dataplane/dpdk/worker.h"
 #include "dataplane/dpdk/xsk.h"
+#include "dataplane/kernel/load/event_ring.h"
 #include "dataplane/kernel/load/maps.h"
 #include "dataplane/machine/uplink.h"
 
@@ -379,6 +380,7 @@ static int run(struct program *p)
 		return complain("%s", error.message);
 	p->tables = *dp_view_tables(p->view);
 	p->tables.director = p->director.tables.director;
+	p->tables.director.events = event_ring_map(p->o.pin_dir);
 	snprintf(path, sizeof(path), "%s/dpdk.state", p->o.run_dir);
 	if (dpdk_state_create(path, p->lcore_count, p->tables.backend_count, p->tables.director.director != NULL,
 			      &p->state, &error))

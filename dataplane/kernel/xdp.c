@@ -30,6 +30,7 @@
 #include "dataplane/machine/grace.h"
 #include "dataplane/machine/probe.h"
 #include "dataplane/sync/pinned.h"
+#include "dataplane/watch.h"
 #include "lbtables/write/task_ids.h"
 
 static void grace(void *context)
@@ -106,6 +107,7 @@ static void xdp_close(struct dataplane *dp)
 	if (!dp)
 		return;
 	sync_close(dp->sync);
+	flow_events_close(&dp->flow_events);
 	survival_close(dp);
 	close_announcer(dp);
 	release(dp);
@@ -228,6 +230,8 @@ static int start(struct dataplane *dp, const struct dp_options *o, struct error 
 		err = programs_begin(dp, o, error);
 	}
 	if (!err)
+		err = flow_events_open(dp, error);
+	if (!err)
 		err = ipsec_open(dp, error);
 	if (!err)
 		err = watch_events(dp, error);
@@ -241,6 +245,7 @@ static int start(struct dataplane *dp, const struct dp_options *o, struct error 
 		err = programs_attach_uplink(dp, error);
 	if (!err) {
 		xdp_maps_note_aliases(&dp->maps); /* no program of an older release makes any now */
+		dp_watches_unpin_samples(dp->pin_dir);
 		/* A new load balancer forwards its clients' packets first. */
 		dp->sockets_are_due = dp->is_new && !o->namespaces;
 		err = dp->sockets_are_due ? 0 : xdp_attach_sockets(dp, error);
@@ -386,6 +391,7 @@ static bool follow_machine(struct dataplane *dp)
 	xdp_set_follows(dp);
 	flow_room_follow(&dp->flow_room, &dp->maps, grace, dp);
 	sysctls_repair(dp);
+	dp_watches_collect(dp->pin_dir, dp->maps.fd[XDP_MAP_WATCHES]);
 	applies |= follow_connections(dp);
 	servers_follow_sync(dp, addresses);
 	applies |= servers_work(dp, heard);
@@ -475,6 +481,7 @@ static int xdp_detach(const char *pin_dir, const char *run_dir, struct error *er
 	sysctls_restore(pin_dir);
 	stages_unpin(pin_dir);
 	sync_unpin(pin_dir);
+	flow_events_unpin(pin_dir);
 	dp_survival_write(pin_dir, &(struct dp_survival){.reason = DP_SURVIVAL_NO_SERVERS});
 	growth_unpin(pin_dir);
 	attach_remove_sockets_map(pin_dir);
@@ -497,4 +504,5 @@ const struct dataplane_ops dataplane_xdp = {
     .answers = xdp_answers,
     .open_flows = servers_open_flows,
     .close_flows = servers_close_flows,
+    .set_events = flow_events_set_for_caller,
 };

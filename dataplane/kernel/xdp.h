@@ -20,6 +20,7 @@
 #include "dataplane/kernel/apply/compiled.h"
 #include "dataplane/kernel/tunnel/encryption.h"
 #include "dataplane/kernel/load/entries.h"
+#include "dataplane/kernel/apply/flow_events.h"
 #include "dataplane/kernel/apply/flow_room.h"
 #include "dataplane/kernel/load/growth.h"
 #include "dataplane/kernel/apply/hairpin.h"
@@ -114,6 +115,7 @@ struct dataplane {
 	int events; /* epoll: those threads, and the netlink sockets of neighbours and ipsec */
 	struct sync_board board;
 	struct sync *sync;
+	struct flow_events flow_events;
 	struct announcer *announcer;
 };
 

@@ -446,6 +446,7 @@ _Static_assert((int)FAIRLEAD_PROXY_PROTOCOL == LB_POOL_PROXY && (int)FAIRLEAD_NO
 		   (int)FAIRLEAD_UDP_ONE_REPLY == LB_POOL_ONE_REPLY && (int)FAIRLEAD_UDP_MANY_REPLIES == LB_POOL_MANY_REPLIES,
 	       "");
 _Static_assert((int)FAIRLEAD_UDP_NO_REPLY == SERVER_OPTION_NO_REPLY, "");
+_Static_assert((int)FAIRLEAD_LOG_ERRORS == DIRECTOR_LOGS_ERRORS && (int)FAIRLEAD_LOG_ALL == DIRECTOR_LOGS_ALL, "");
 
 static int read_values(const struct fairlead_service *s, struct static_service *to)
 {

@@ -111,6 +111,9 @@ struct fairlead_options {
 	uint64_t min_flows; /* connections to servers for which there is room before the table first grows; 0: 16,384 */
 	uint8_t mac[6];
 	uint16_t mtu;
+
+	/* In the kernel modes, for the services with a log (connection-log.md): a file's full path. NULL: the journal. */
+	const char *connection_log;
 };
 
 /*
@@ -250,7 +253,9 @@ enum fairlead_service_flags {
 	FAIRLEAD_RESET_ON_DOWN = 1 << 4,    /* a server that is failed or down loses its connections, by resets to both sides */
 	FAIRLEAD_UDP_PER_DATAGRAM = 1 << 5, /* the scheduler places each datagram by itself */
 	FAIRLEAD_NO_HAIRPIN = 1 << 6,       /* nat keeps the address of a client in the server's subnet too */
-	FAIRLEAD_UDP_NO_REPLY = 1 << 16     /* UDP flows hold no source port, and the node drops their replies */
+	FAIRLEAD_UDP_NO_REPLY = 1 << 16,    /* UDP flows hold no source port, and the node drops their replies */
+	FAIRLEAD_LOG_ERRORS = 1 << 17,      /* the connection log gets the flows that have failed or were retried */
+	FAIRLEAD_LOG_ALL = 1 << 18
 };
 
 struct fairlead_service {
@@ -450,6 +455,40 @@ int fairlead_flows_export(struct fairlead *lb, uint64_t *cursor, struct fairlead
  * less the flows of unknown services and those that found the table full. One damaged record fails the call, and nothing changes.
  */
 int fairlead_flows_import(struct fairlead *lb, const struct fairlead_flow *flows, size_t count, uint32_t age_ms);
+
+/* ---- Following flows ------------------------------------------------------------------------------------------
+ *
+ * The data plane reports what happens to each flow to a server, in any mode. It never waits for you: a ring keeps the last 65,536
+ * events, or half as many in IPv6, and a TCP connection has four. A flow that ends by its timeout has no event for that.
+ */
+
+enum fairlead_flow_event_type {
+	FAIRLEAD_FLOW_OPENED = 1,      /* by its first packet */
+	FAIRLEAD_FLOW_RETRIED = 2,     /* its handshake goes to another server */
+	FAIRLEAD_FLOW_ANSWERED = 3,    /* by its server, for the first time */
+	FAIRLEAD_FLOW_ESTABLISHED = 4, /* its client has completed the handshake */
+	FAIRLEAD_FLOW_ENDED = 5,       /* by FINs or a reset. A retry may follow that of a handshake */
+	FAIRLEAD_FLOW_REFUSED = 6      /* the client gets no flow, so there is no source, server or copy */
+};
+
+struct fairlead_flow_event {
+	size_t size;
+	uint64_t time_ns;    /* CLOCK_MONOTONIC */
+	uint64_t missed;     /* so many events before this one were overwritten */
+	const char *service; /* NULL: it has been removed. Valid until the next commit */
+	const char *end;     /* of ENDED and REFUSED, as in connection-log.md, else NULL. A static string */
+	uint32_t type;       /* enum fairlead_flow_event_type */
+	uint32_t protocol;   /* IPPROTO_TCP or IPPROTO_UDP */
+	struct fairlead_address client, frontend;
+	struct fairlead_address source, server; /* source: the client as the server sees it */
+	uint16_t client_port, frontend_port, source_port, server_port;
+	struct fairlead_flow flow; /* for fairlead_flows_import() on another node. Its version is 0 if there is nothing to copy */
+};
+
+/* Starts or stops the events, which are off at first and after fairlead_detach(). -ENODATA: no committed service has servers. */
+int fairlead_flow_events_set(struct fairlead *lb, int is_on);
+/* Fills in the next events, up to count, and returns how many. It does not wait. Set the size of the first element only. */
+int fairlead_flow_events_take(struct fairlead *lb, struct fairlead_flow_event *events, size_t count);
 
 /* ---- Bursts, for FAIRLEAD_MODE_IN_PROCESS ---------------------------------------------------------------------
  *

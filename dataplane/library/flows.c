@@ -9,7 +9,7 @@
 
 _Static_assert(sizeof(struct fairlead_flow) == sizeof(struct copy) && (int)FAIRLEAD_FLOW_VERSION == COPY_VERSION, "");
 
-static int open_flows(struct fairlead *lb, size_t imports)
+int library_open_flows(struct fairlead *lb, size_t imports)
 {
 	struct error error = {0};
 	int err = library_check_attached(lb);
@@ -36,7 +36,7 @@ static int open_flows(struct fairlead *lb, size_t imports)
 	return 0;
 }
 
-static int close_flows(struct fairlead *lb, int result)
+int library_close_flows(struct fairlead *lb, int result)
 {
 	if (lb->ops->close_flows)
 		lb->ops->close_flows(lb->dp);
@@ -53,7 +53,7 @@ int fairlead_flows_export(struct fairlead *lb, uint64_t *cursor, struct fairlead
 
 	if (!cursor || !flows || !count)
 		return library_refuse(-EINVAL, "give a cursor, and room for a flow at least");
-	err = open_flows(lb, 0);
+	err = library_open_flows(lb, 0);
 	if (err)
 		return err;
 	entries = (lb->copies->tables->director.director->group_mask + 1) * LB_CONN_WAYS;
@@ -62,7 +62,7 @@ int fairlead_flows_export(struct fairlead *lb, uint64_t *cursor, struct fairlead
 		if (copies_export(lb->copies, index, 0, &copy))
 			memcpy(&flows[made++], &copy, sizeof(copy));
 	*cursor = (uint64_t)entries << 32 | index;
-	return close_flows(lb, made);
+	return library_close_flows(lb, made);
 }
 
 int fairlead_flows_import(struct fairlead *lb, const struct fairlead_flow *flows, size_t count, uint32_t age_ms)
@@ -82,7 +82,7 @@ int fairlead_flows_import(struct fairlead *lb, const struct fairlead_flow *flows
 			return library_refuse(-EINVAL,
 					      "flows[%zu]: is damaged; pass the bytes of fairlead_flows_export() unchanged", i);
 	}
-	err = open_flows(lb, count);
+	err = library_open_flows(lb, count);
 	if (err)
 		return err;
 	for (size_t i = 0; i < count; i++) {
@@ -90,5 +90,5 @@ int fairlead_flows_import(struct fairlead *lb, const struct fairlead_flow *flows
 		if (copies_import(lb->copies, &copy, 0, age_ms) == COPY_TAKEN)
 			taken++;
 	}
-	return close_flows(lb, taken);
+	return library_close_flows(lb, taken);
 }

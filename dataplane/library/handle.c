@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "dataplane/connection_log.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/library/values.h"
 #include "dataplane/machine/fork_close.h"
@@ -28,6 +29,18 @@ static int check_limit(const char *name, uint64_t value, uint64_t least, uint64_
 			      (unsigned long long)least, (unsigned long long)most);
 }
 
+static int check_connection_log(const struct fairlead_options *o)
+{
+	struct error why;
+
+	if (o->mode == FAIRLEAD_MODE_IN_PROCESS)
+		return library_refuse(-EINVAL,
+				      "options.connection_log: in process there is no log; use fairlead_flow_events_take()");
+	if (dp_log_check_destination(o->connection_log, &why))
+		return library_refuse(-EINVAL, "options.connection_log: %s", why.message);
+	return 0;
+}
+
 static int check_options(const struct fairlead_options *o)
 {
 	if (o->mode > FAIRLEAD_MODE_IN_PROCESS)
@@ -42,6 +55,8 @@ static int check_options(const struct fairlead_options *o)
 	    (o->addresses || o->address_count || o->min_flows || o->mtu || lb_load_mac(o->mac)))
 		return library_refuse(-EINVAL, "options: addresses, min_flows, mac and mtu apply only to FAIRLEAD_MODE_IN_PROCESS; "
 					       "leave them zero");
+	if (o->connection_log && check_connection_log(o))
+		return -EINVAL;
 	if (o->uplink && mesh_interface_fault(o->uplink))
 		return library_refuse(-EINVAL, "options.uplink: \"%.40s\" %s", o->uplink, mesh_interface_fault(o->uplink));
 	if (check_limit("max_flows", o->max_flows, MESH_FLOWS_MIN, MESH_FLOWS_MAX) ||
@@ -79,6 +94,7 @@ static struct fairlead *make_handle(const struct fairlead_options *o)
 	    .pin_lock = -1,
 	};
 	if (!lb->committed || !keep(&lb->dp_options.pin_dir, o->pin_dir) || !keep(&lb->dp_options.cgroup, o->cgroup) ||
+	    !keep(&lb->dp_options.connection_log, o->connection_log) ||
 	    !keep(&lb->dp_options.run_dir, o->run_dir ? o->run_dir : DP_RUN_DIR)) {
 		fairlead_close(lb);
 		return NULL;
@@ -211,6 +227,7 @@ static void close_driver(struct fairlead *lb)
 	epoll_ctl(lb->events, EPOLL_CTL_DEL, driver_fd(lb), NULL);
 	lb->ops->close(lb->dp);
 	lb->dp = NULL;
+	lb->flow_events = (struct event_reader){0};
 }
 
 static bool has_only_servers(const struct mesh *mesh)
@@ -304,6 +321,7 @@ void fairlead_close(struct fairlead *lb)
 	free((void *)lb->dp_options.pin_dir);
 	free((void *)lb->dp_options.run_dir);
 	free((void *)lb->dp_options.cgroup);
+	free((void *)lb->dp_options.connection_log);
 	free(lb);
 }
 

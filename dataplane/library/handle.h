@@ -12,6 +12,7 @@
 #include "dataplane/outliers/filter.h"
 #include "dataplane/slow_start.h"
 #include "dataplane/status.h"
+#include "lbtables/events/reader.h"
 
 enum { LIBRARY_CHANGES_MAX = 64 };
 enum library_result { LIBRARY_SETTINGS, LIBRARY_NODES, LIBRARY_SERVICES, LIBRARY_RESULTS };
@@ -35,9 +36,10 @@ struct fairlead {
 	void *view;                                  /* for counters, until the tables may change */
 	struct library_server *servers;              /* an index of the view's; NULL: not built */
 	uint32_t server_count;
-	int32_t *corrections;      /* by server; NULL: not counted */
-	struct outliers *outliers; /* NULL: FAIRLEAD_MODE_IN_PROCESS */
-	struct copies *copies;     /* NULL: no flow has been exported or imported */
+	int32_t *corrections;            /* by server; NULL: not counted */
+	struct outliers *outliers;       /* NULL: FAIRLEAD_MODE_IN_PROCESS */
+	struct copies *copies;           /* NULL: no flow has been exported or imported */
+	struct event_reader flow_events; /* ring NULL: the caller takes none */
 	struct outliers_background background;
 	struct dp_log log;
 	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
@@ -123,6 +125,10 @@ void library_unsave(struct fairlead *lb);
 int library_write(struct fairlead *lb, const struct mesh *configured, struct error *error);
 /* Tells the watcher of outliers what partial commits have changed. */
 void library_follow_outliers(struct fairlead *lb);
+
+/* flows.c. Between these two, lb->copies has the flow table. The second returns its argument. */
+int library_open_flows(struct fairlead *lb, size_t imports);
+int library_close_flows(struct fairlead *lb, int result);
 
 /* counters.c */
 int library_check_attached(const struct fairlead *lb);

@@ -106,3 +106,27 @@ int inject_send(const struct inject_packet *packet, const struct inject_way *way
 	close(fd);
 	return err;
 }
+
+int inject_send_by(struct inject_sockets *sockets, const struct inject_packet *packet)
+{
+	const bool ipv6 = ip_address_is6(packet->to);
+	uint8_t bytes[LB_IP6_LEN + LB_TCP_MIN + INJECT_PAYLOAD_MAX] = {0};
+	const size_t size = write_packet(bytes, packet);
+	struct sockaddr_storage to;
+	const socklen_t length = ip_address_socket(packet->to, 0, &to);
+
+	if (!sockets->is_open[ipv6])
+		sockets->fd[ipv6] = open_socket(to.ss_family, NULL, 0);
+	sockets->is_open[ipv6] = sockets->fd[ipv6] >= 0;
+	if (!sockets->is_open[ipv6] || sendto(sockets->fd[ipv6], bytes, size, 0, (const struct sockaddr *)&to, length) < 0)
+		return -errno;
+	return 0;
+}
+
+void inject_close(struct inject_sockets *sockets)
+{
+	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
+		if (sockets->is_open[ipv6])
+			close(sockets->fd[ipv6]);
+	*sockets = (struct inject_sockets){0};
+}

@@ -27,4 +27,14 @@ struct inject_way {
 
 /* way may be NULL. 0 or a negative errno. */
 int inject_send(const struct inject_packet *packet, const struct inject_way *way);
+
+/* For many packets, because a socket costs more than a packet. Zeros: none is open. */
+struct inject_sockets {
+	int fd[2]; /* IPv4, IPv6 */
+	bool is_open[2];
+};
+
+/* As inject_send without a way. */
+int inject_send_by(struct inject_sockets *sockets, const struct inject_packet *packet);
+void inject_close(struct inject_sockets *sockets);
 #endif

@@ -21,7 +21,7 @@ enum frame_type {
 	FRAME_LOANS,    /* among the copies, with a struct loan_statement in their place; value: 1 for IPv6 */
 };
 
-enum { FITNESS_CUT_OFF = 1 << 16, FITNESS_INCOMPLETE = 1 << 17 };
+enum { FITNESS_CUT_OFF = 1 << 16, FITNESS_INCOMPLETE = 1 << 17, FITNESS_EXCHANGES_PROOFS = 1 << 18 };
 
 /* Its copies and its code follow. */
 struct frame {

@@ -78,6 +78,21 @@ static void add_to_batch(void *context, const struct copy *copy)
 		send_batch(all);
 }
 
+static void take_events(struct sync_peers *all)
+{
+	if (sync_intake_work(&all->intake, &all->copies))
+		send_batch(all);
+}
+
+/* A scan of a large table takes longer than a copy may. */
+static void pause_scan(void *context)
+{
+	struct sync_peers *all = context;
+
+	all->copies.now_ns = dp_clock_ns(CLOCK_MONOTONIC);
+	take_events(all);
+}
+
 static enum copies_occasion occasion_of(const struct sync_peers *all)
 {
 	if (all->last_scan)
@@ -337,7 +352,7 @@ static void acknowledge(struct sync_peers *all, struct sync_peer *p)
 {
 	const struct sync_fitness own = sync_board_fitness(all->board);
 	const uint64_t entries = demand_conns_used(&all->copies.tables->director);
-	uint64_t fitness = (uint64_t)own.revision.digest << 32;
+	uint64_t fitness = (uint64_t)own.revision.digest << 32 | FITNESS_EXCHANGES_PROOFS;
 
 	fitness |= own.unserved < UINT16_MAX ? own.unserved : UINT16_MAX;
 	if (own.is_cut_off)
@@ -359,6 +374,7 @@ static void take_answer(struct sync_peers *all, struct sync_peer *p, const struc
 		if (frame->value > p->acked_scan)
 			p->confirmed_ms = now_of(all);
 		p->acked_scan = frame->value;
+		p->ignores_proofs = !(p->fitness & FITNESS_EXCHANGES_PROOFS);
 		break;
 	case FRAME_FITNESS:
 		p->fitness = frame->value;
@@ -532,21 +548,24 @@ static void drop_former_members(struct sync_peers *all)
 	}
 }
 
-static int timeout_of(const struct sync_peers *all)
+static int timeout_of(const struct sync_peers *all, uint64_t probe_ms)
 {
-	const int64_t left_ms = (int64_t)(next_scan_ms(all) - dp_now_ms());
+	const int64_t left_ms = (int64_t)(MIN(next_scan_ms(all), probe_ms) - dp_now_ms());
+	const int intake_ms = sync_intake_timeout_ms(&all->intake);
 
 	if (left_ms < 0)
 		return 0;
-	return left_ms < TICK_MS ? (int)left_ms : TICK_MS;
+	return (int)MIN(left_ms, intake_ms < 0 ? TICK_MS : intake_ms);
 }
 
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms)
 {
 	bool has_backlog = false;
+	uint64_t probe_ms;
 	nfds_t count = 0;
 
 	all->copies.now_ns = dp_clock_ns(CLOCK_MONOTONIC);
+	take_events(all);
 	drop_former_members(all);
 	if (all->listener < 0)
 		all->listener = fork_close_add(open_socket(all, all->status.port));
@@ -555,6 +574,8 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 	if (all->listener >= 0)
 		accept_waiting(all);
 	fds[count++] = (struct pollfd){all->listener, POLLIN, 0};
+	if (all->intake.doorbell.reader)
+		fds[count++] = (struct pollfd){all->intake.doorbell.fd, POLLIN, 0};
 	FOR_EACH_PEER (all, p) {
 		send_copies(all, p);
 		receive_copies(all, p);
@@ -584,7 +605,8 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 	}
 	sum_up(all);
 	tell_election(all);
-	*timeout_ms = has_backlog ? 0 : timeout_of(all);
+	probe_ms = sync_succession_work(all);
+	*timeout_ms = has_backlog ? 0 : timeout_of(all, probe_ms);
 	return count;
 }
 
@@ -611,7 +633,9 @@ bool sync_peers_hand_over(struct sync_peers *all)
 void sync_peers_open(struct sync_peers *all)
 {
 	all->copies.send = add_to_batch;
+	all->copies.pause = pause_scan;
 	all->copies.context = all;
+	all->copies.exchanges_proofs = true;
 	all->listener = fork_close_add(open_socket(all, all->status.port));
 	tell_election(all);
 }
@@ -623,5 +647,6 @@ void sync_peers_close(struct sync_peers *all)
 			channel_close(&p->channels[which]);
 	fork_close_now(all->listener);
 	sync_lending_close(all);
+	sync_succession_close(&all->succession);
 	copies_free(&all->copies);
 }

@@ -7,7 +7,9 @@
 #include "dataplane/survival.h"
 #include "dataplane/sync/board.h"
 #include "dataplane/sync/channel.h"
+#include "dataplane/sync/intake.h"
 #include "dataplane/sync/lending.h"
+#include "dataplane/sync/succession.h"
 #include "dataplane/sync_status.h"
 
 enum { SYNC_FROM, SYNC_TO, SYNC_UNPROVEN, SYNC_CHANNELS, SYNC_FDS_MAX = SYNC_CHANNELS * DP_SYNC_NODES_MAX };
@@ -27,6 +29,7 @@ struct sync_peer {
 	uint64_t entries;           /* in use in its flow table */
 	uint32_t mtu;               /* of its uplink */
 	uint32_t next_entry;        /* UINT32_MAX: it has had all */
+	bool ignores_proofs;        /* it is of a release without enum copy_proof */
 };
 
 /* The caller sets the first part, with the port in status, and then calls sync_roster_follow and sync_peers_open. */
@@ -36,6 +39,7 @@ struct sync_peers {
 	struct channel_ends ends;
 	struct ip_address address;
 	struct sync_board *board;
+	struct sync_intake intake;
 	struct standing_revision revision; /* the board has it only while this node could serve */
 	bool holds_imports;
 	bool table_can_grow; /* so copies wait for room, and are not dropped */
@@ -48,6 +52,7 @@ struct sync_peers {
 	uint32_t batched;
 	struct copy batch[FRAME_COPIES_MAX];
 	struct sync_lending lending;
+	struct sync_succession succession;
 };
 
 void sync_peers_open(struct sync_peers *all);

@@ -8,51 +8,76 @@
 
 #include "dataplane/announce/pinned.h"
 
-static bool shares_udp_ports(const struct dp_service *s)
+static bool has_udp(const struct dp_service *s)
 {
-	for (uint32_t i = 0; s->shared_source_count && i < s->port_count; i++)
+	for (uint32_t i = 0; i < s->port_count; i++)
 		if (s->ports[i].protocol == IPPROTO_UDP)
 			return true;
 	return false;
 }
 
-static int add(struct sync_sources *sources, struct ip_address address)
+static int add(struct sync_sources *sources, struct sync_source source)
 {
-	struct ip_address *at;
+	struct sync_source *at;
 
-	for (uint32_t i = 0; i < sources->count; i++)
-		if (ip_address_equals(sources->at[i], address))
+	for (at = sources->at; at < sources->at + sources->count; at++) {
+		if (ip_address_equals(at->address, source.address)) {
+			at->has_udp |= source.has_udp;
 			return 0;
+		}
+	}
+	if (sources->count == SYNC_SOURCES_MAX)
+		return 0;
 	at = reallocarray(sources->at, sources->count + 1, sizeof(*at));
 	if (!at)
 		return -ENOMEM;
-	at[sources->count++] = address;
+	at[sources->count++] = source;
 	sources->at = at;
 	return 0;
 }
 
-int sync_sources_follow(struct sync_sources *sources, const struct dp_mesh *mesh)
+static int compare_names(const void *a, const void *b)
+{
+	const struct sync_source *first = a, *second = b;
+
+	return (first->name > second->name) - (first->name < second->name);
+}
+
+enum source_place sync_sources_place(const struct sync_sources *sources, uint32_t name)
+{
+	const struct sync_source key = {.name = name};
+	const struct sync_source *found =
+	    sources->count ? bsearch(&key, sources->at, sources->count, sizeof(key), compare_names) : NULL;
+
+	return found ? found->place : SOURCE_UNKNOWN;
+}
+
+int sync_sources_follow(struct sync_sources *sources, const struct dp_mesh *mesh, const struct lb_director *director)
 {
 	const uint32_t default_s = mesh->udp_timeout_s ?: DIRECTOR_UDP_TIMEOUT_S;
 	struct sync_sources next = {0};
 	int err = 0;
 
-	for (uint32_t i = 0; i < mesh->service_count; i++) {
-		const struct dp_service *s = &mesh->services[i];
-		const uint32_t timeout_s = s->server_options.udp_timeout_s ?: default_s;
+	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
+		const bool shares_udp_ports = s->shared_source_count && has_udp(s);
 
-		if (!shares_udp_ports(s))
-			continue;
-		next.timeout_s = MAX(next.timeout_s, timeout_s);
-		for (uint32_t k = 0; k < s->shared_source_count && !err; k++)
-			err = add(&next, s->shared_sources[k]);
+		if (shares_udp_ports)
+			next.timeout_s = MAX(next.timeout_s, s->server_options.udp_timeout_s ?: default_s);
+		for (uint32_t i = 0; i < s->shared_source_count && !err; i++) {
+			const uint32_t name = director_name_of(director, &s->shared_sources[i].in6);
+			const uint8_t place = (uint8_t)sync_sources_place(sources, name);
+
+			err = add(&next, (struct sync_source){s->shared_sources[i], name, shares_udp_ports, place});
+		}
 	}
 	if (err) {
 		sync_sources_free(&next);
 		return err;
 	}
-	if (!next.count) /* a removed service may have left flows */
+	if (!next.timeout_s) /* a removed service may have left flows */
 		next.timeout_s = default_s;
+	if (next.count)
+		qsort(next.at, next.count, sizeof(*next.at), compare_names);
 	sync_sources_free(sources);
 	*sources = next;
 	return 0;
@@ -90,16 +115,20 @@ static int holds(struct machine *m, struct ip_address source)
 	return has_on_interface(m, source);
 }
 
-int sync_sources_look(const struct sync_sources *sources, const char *pin_dir, struct loan_facts facts[2])
+int sync_sources_look(const struct sync_sources *sources, const char *pin_dir, struct sync_holdings *holdings)
 {
 	struct machine m = {.pin_dir = pin_dir};
 	uint64_t all[2] = {0}, lacking[2] = {0};
 	int result = 0;
 
+	*holdings = (struct sync_holdings){0};
 	for (uint32_t i = 0; i < sources->count && result >= 0; i++) {
-		const struct ip_address source = sources->at[i];
+		const struct ip_address source = sources->at[i].address;
 
 		result = holds(&m, source);
+		holdings->held[i / 64] |= (uint64_t)(result > 0) << i % 64;
+		if (!sources->at[i].has_udp)
+			continue;
 		all[ip_address_is6(source)] |= loans_source_bit(&source.in6);
 		if (!result)
 			lacking[ip_address_is6(source)] |= loans_source_bit(&source.in6);
@@ -111,9 +140,23 @@ int sync_sources_look(const struct sync_sources *sources, const char *pin_dir, s
 	if (result < 0)
 		return result;
 	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
-		facts[ipv6] =
+		holdings->facts[ipv6] =
 		    (struct loan_facts){.sources = all[ipv6], .held = all[ipv6] & ~lacking[ipv6], .timeout_s = sources->timeout_s};
 	return 0;
+}
+
+uint32_t sync_sources_take(struct sync_sources *sources, const struct sync_holdings *holdings)
+{
+	uint32_t moves = 0;
+
+	for (uint32_t i = 0; i < sources->count; i++) {
+		const uint8_t place = holdings->held[i / 64] >> i % 64 & 1 ? SOURCE_HERE : SOURCE_ELSEWHERE;
+
+		if (sources->at[i].place != place)
+			moves |= 1U << place;
+		sources->at[i].place = place;
+	}
+	return moves;
 }
 
 void sync_sources_free(struct sync_sources *sources)

@@ -18,7 +18,6 @@
 #include "dataplane/sync/peers.h"
 #include "dataplane/sync/pinned.h"
 #include "dataplane/sync/roster.h"
-#include "dataplane/sync/sources.h"
 #include "lbtables/rules/ring.h"
 
 enum { HAND_OVER_MS = 2000, LOOK_MS = 1500 };
@@ -30,7 +29,6 @@ struct sync {
 	int map_error; /* the thread rests meanwhile */
 	bool has_news;
 	uint64_t ends_ms;
-	struct sync_sources sources; /* only the driver writes them, so it reads them without the lock */
 	uint64_t added[LB_SERVERS_MAX / 64];
 	/* The first guards the fields above. A thread takes the second before it, so that neither starves the other. */
 	pthread_mutex_t lock, turn;
@@ -99,15 +97,24 @@ static bool has_ended(struct sync *s)
 	return dp_now_ms() >= s->ends_ms;
 }
 
+/* With the lock. True: the thread has work. */
+static bool take_holdings(struct sync *s, const struct sync_holdings *holdings)
+{
+	struct sync_succession *succession = &s->peers.succession;
+
+	succession->moves |= sync_sources_take(&succession->sources, holdings);
+	return sync_lending_set_facts(&s->peers, holdings->facts) || succession->moves;
+}
+
 /* The driver may be loading programs for seconds, and a gap in the facts can stop the loans for a whole UDP timeout. */
 static void look_in_drivers_place(struct sync *s)
 {
-	struct loan_facts facts[2];
+	struct sync_holdings holdings;
 
 	if (!s->peers.lending.facts_ms || dp_now_ms() < s->peers.lending.facts_ms + LOOK_MS)
 		return;
-	if (!sync_sources_look(&s->sources, s->pin_dir, facts))
-		sync_lending_set_facts(&s->peers, facts);
+	if (!sync_sources_look(&s->peers.succession.sources, s->pin_dir, &holdings))
+		take_holdings(s, &holdings);
 }
 
 static void *run(void *context)
@@ -203,12 +210,12 @@ void sync_follow_tables(struct sync *s)
 /* After a failure the facts grow old, and the loans end. */
 static void look_at_sources(struct sync *s)
 {
-	struct loan_facts facts[2];
+	struct sync_holdings holdings;
 
-	if (sync_sources_look(&s->sources, s->pin_dir, facts))
+	if (sync_sources_look(&s->peers.succession.sources, s->pin_dir, &holdings))
 		return;
 	lock(s);
-	if (sync_lending_set_facts(&s->peers, facts))
+	if (take_holdings(s, &holdings))
 		unlock_and_wake(s);
 	else
 		pthread_mutex_unlock(&s->lock);
@@ -216,7 +223,7 @@ static void look_at_sources(struct sync *s)
 
 static void release(struct sync *s)
 {
-	sync_sources_free(&s->sources);
+	sync_intake_close(&s->peers.intake, s->pin_dir);
 	sync_peers_close(&s->peers);
 	sync_notes_unmap(s->peers.copies.notes, s->peers.copies.entries);
 	xdp_maps_close(&s->maps);
@@ -323,6 +330,7 @@ static int start(struct sync **out, struct sync_setup setup, const struct dp_mes
 		sync_board_set_peers(setup.board, sync_copied_read(setup.pin_dir));
 	describe(&s->peers, mesh);
 	recall_counters(&s->peers.status, setup.pin_dir);
+	sync_intake_open(&s->peers.intake, setup.flow_events, setup.pin_dir, setup.has_forwarder);
 	sync_peers_open(&s->peers);
 	err = start_thread(s, setup.events);
 	if (err)
@@ -351,7 +359,7 @@ static int follow_sources(struct sync *s, const struct dp_mesh *mesh)
 	int err;
 
 	lock(s);
-	err = sync_sources_follow(&s->sources, mesh);
+	err = s->map_error ? 0 : sync_sources_follow(&s->peers.succession.sources, mesh, s->maps.tables.director.director);
 	pthread_mutex_unlock(&s->lock);
 	return err;
 }

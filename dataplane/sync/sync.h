@@ -13,6 +13,8 @@ struct sync_setup {
 	const char *pin_dir;
 	int events; /* an epoll set that wakes for sync_work */
 	struct sync_board *board;
+	struct lb_events *flow_events; /* with a port for copies */
+	bool has_forwarder;            /* fairlead-dpdk */
 };
 
 /* After an apply, with imports held. It starts, changes or ends *sync. */

@@ -54,6 +54,11 @@ static int check_service(const struct user *u, const struct dp_mesh *mesh, const
 				 "service %s: in process no address is announced; remove the option announce "
 				 "and answer ARP or speak BGP yourself, " KERNEL_MODE,
 				 s->name);
+	if (director_log(&s->server_options))
+		return error_set(error, -EOPNOTSUPP,
+				 "service %s: in process there is no connection log; remove the option log "
+				 "and use fairlead_flow_events_take(), " KERNEL_MODE,
+				 s->name);
 	if ((mesh_parts_families(mesh, s) & BALANCING_IPV6) && u->options.mtu < least_mtu)
 		return error_set(error, -EINVAL, "service %s is published in IPv6, for which options.mtu must be at least %u",
 				 s->name, least_mtu);

@@ -27,6 +27,7 @@ void user_publish(struct user *u)
 	struct user_snapshot *next = &u->snapshots[now == &u->snapshots[0]];
 
 	if (now && now->directs == u->directs && now->old_groups == u->old_groups &&
+	    now->tables.director.events == u->layout.director.events &&
 	    !memcmp(&now->config, u->layout.config, sizeof(now->config)))
 		return;
 	*next = (struct user_snapshot){u->layout, *u->layout.config, u->old_groups, u->directs};
@@ -94,6 +95,7 @@ static void user_close(struct dataplane *dp)
 	routes_free(&u->routes);
 	fragments_close(u->fragments);
 	user_memory_release(u);
+	free(u->layout.director.events);
 	free(u->peers);
 	free(u);
 }
@@ -142,6 +144,25 @@ static bool user_work(struct dataplane *dp)
 	return false;
 }
 
+static int user_set_events(struct dataplane *dp, bool is_wanted, struct lb_events **out)
+{
+	struct user *u = user_of(dp);
+	struct lb_events *old = u->layout.director.events, *ring;
+
+	if (!u->directs)
+		return -ENODATA;
+	ring = is_wanted ? calloc(1, sizeof(*ring)) : NULL;
+	if (is_wanted && !ring)
+		return -ENOMEM;
+	if (ring)
+		ring->readers = LB_EVENTS_FOR_CALLER;
+	u->layout.director.events = ring;
+	user_publish(u);
+	free(old);
+	*out = ring;
+	return 0;
+}
+
 static const char *user_describe(const struct dataplane *dp)
 {
 	(void)dp;
@@ -158,4 +179,5 @@ const struct dataplane_ops dataplane_user = {
     .describe = user_describe,
     .close = user_close,
     .open_flows = user_flows_open,
+    .set_events = user_set_events,
 };

@@ -3,6 +3,7 @@
 #define FL_LBTABLES_COPIES_COPIES_H
 /* Copies of flows and bindings between directors (README.md). Pure; one thread at a time, beside the programs. */
 #include "lbtables/director/ends.h"
+#include "lbtables/events/reader.h"
 
 enum { COPY_VERSION = 1, COPIES_ORIGINS = 64, COPIES_ENDED_MAX = 1 << 18 };
 
@@ -14,6 +15,13 @@ enum copy_role {
 	COPY_RELAYED,  /* it has the flow from a third node, or from its own time as the holder */
 	COPY_RETURNED, /* it has the flow from the receiver */
 	COPY_GONE,     /* the flow has left its table; it has no server, and of its translation only the source port */
+};
+
+/* For a flow whose requests and replies pass different nodes (proof.c). The role is COPY_RETURNED, so it changes nothing else. */
+enum copy_proof {
+	COPY_PROOF_NONE,
+	COPY_PROOF_WANTED, /* the sender needs the numbers of the client's next segment */
+	COPY_PROOF_SAID,   /* they are in `handshake`, as struct lb_said */
 };
 
 /* A flow or a binding in terms that all nodes share. Numbers are little-endian, ports as in a packet, and IPv4 addresses mapped. */
@@ -29,7 +37,8 @@ struct copy {
 	uint32_t handshake[3]; /* of the PROXY protocol (lb_record.h) */
 	uint8_t is_local;      /* the server runs on the sender, and sees the client. `forward` is nat then, or dr if one-way */
 	uint8_t is_ignored;    /* the client has ignored its server's retransmissions for idle_ms. Earlier releases send 0 */
-	uint8_t zeros[2];
+	uint8_t proof;         /* enum copy_proof */
+	uint8_t zero;
 };
 _Static_assert(sizeof(struct copy) == 112, "other nodes and the library's callers read it");
 
@@ -50,13 +59,18 @@ struct copy_notes {
 	struct copy_note at[];
 };
 
+/* Forged packets can make any number of most kinds of flow. Each kind has its own rate, so that none crowds out another. */
+enum copy_urgency { COPY_NOT_DUE, COPY_AT_ONCE, COPY_REFRESH, COPY_ONE_WAY, COPY_NO_HANDSHAKE, COPY_UNFINISHED, COPY_URGENCIES };
+
 /* The caller sets the first part, and zeroes the rest. */
 struct copies {
 	struct lb_tables *tables;
 	void (*send)(void *context, const struct copy *copy); /* to all peers */
 	void (*server_added)(void *context, uint32_t id);     /* it needs its route */
+	void (*pause)(void *context);                         /* many times in a scan, to take events; may be NULL */
 	void *context;
 	uint64_t now_ns;
+	bool exchanges_proofs; /* no peer is of a release that ignores enum copy_proof */
 
 	struct copy_notes *notes; /* NULL: only copies_export and copies_import work */
 	struct copy_key *keys;
@@ -64,8 +78,9 @@ struct copies {
 	uint32_t entries, least_ticks; /* no open connection expires sooner */
 	uint16_t took_over;            /* the director's, which the sweep soon clears */
 	struct copy_ended *ended; /* a ring: flows that this node took over, for a first node that was cut off when they ended */
-	uint64_t ended_count, scanned_ns;
-	uint16_t server_ids[4 * LB_SERVERS_MAX]; /* a cache */
+	uint64_t ended_count;
+	uint64_t budgets[COPY_URGENCIES], refilled_ns; /* in thousandths of a copy */
+	uint16_t server_ids[4 * LB_SERVERS_MAX];       /* a cache */
 };
 
 /* Starts with these notes, or moves to them after the table has grown. They have room for all its entries. 0 or -ENOMEM. */
@@ -77,14 +92,18 @@ enum copies_occasion {
 	COPIES_HANDOVER, /* also the UDP queries whose one reply may go to the successor */
 	COPIES_LAST,     /* those, and the youngest handshakes */
 };
-/* Sends what has changed since the last scan. */
+/* Sends what has changed, and what no event has told of. */
 void copies_scan(struct copies *c, enum copies_occasion occasion);
+/* Sends the flows of these events as they are now, so a connection that has closed meanwhile needs no copy. */
+void copies_take_events(struct copies *c, const struct flow_event *events, uint32_t count);
 static inline uint32_t copies_export_end(const struct copies *c)
 {
 	return c->entries + (c->ended_count < COPIES_ENDED_MAX ? (uint32_t)c->ended_count : COPIES_ENDED_MAX);
 }
 /* The copy at an index below that, for a peer that has connected, or without notes for the library. False: there is none. */
 bool copies_export(struct copies *c, uint32_t index, uint32_t origin, struct copy *copy);
+/* The flow as an event has left it, for the library. False: it has no copy. */
+bool copies_export_event(const struct copies *c, const struct flow_event *event, struct copy *copy);
 
 enum copy_result { COPY_TAKEN, COPY_FULL, COPY_UNKNOWN /* its service */, COPY_MALFORMED };
 bool copy_is_valid(const struct copy *copy);
@@ -96,4 +115,14 @@ uint32_t copies_origin(struct copies *c, uint64_t id);
 /* Before and after a peer sends all its flows. Those that came from it and that it no longer has are removed. */
 void copies_doubt(struct copies *c, uint32_t origin);
 void copies_purge(struct copies *c, uint32_t origin);
+/* The peer that has seen the last packet of the flow with this index. 0: this node. */
+uint32_t copies_origin_at(const struct copies *c, uint32_t index);
+
+/* Does another node hold the source with this name (lb_conn_name)? */
+typedef bool copies_source_test(const void *context, uint32_t source_be);
+/*
+ * After the node has lost a source, whose new holder may give its ports to other clients, and after a change of exchanges_proofs.
+ * It makes such flows unproven (lb_proof.h), and proves those whose proof might never come.
+ */
+void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, const void *context);
 #endif

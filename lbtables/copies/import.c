@@ -54,9 +54,11 @@ static bool set_entry(struct lb_env *env, struct entry *e, uint64_t tick, uint32
 {
 	const uint64_t old = e->conn.word;
 
+	if (!lb_conn_is_finished(old))
+		state |= old & LB_CONN_UNPROVEN;
 	if ((old & LB_CONN_ONE_WAY) && (state & LB_CONN_CLOSING)) /* for lb_direct_may_be_stale */
 		state |= LB_CONN_DORMANT;
-	e->conn.word = tick << 32 | ((uint32_t)old & ~(COPY_STATES | LB_CONN_AWAITED | LB_CONN_FINISHED)) | state;
+	e->conn.word = tick << 32 | ((uint32_t)old & ~(COPY_STATES | LB_CONN_AWAITED | LB_CONN_UNPROVEN)) | state;
 	if (!__sync_bool_compare_and_swap(&env->tables->conns[e->index].word, old, e->conn.word))
 		return false;
 	lb_server_load_add(env, old, lb_conn_load(e->conn.word) - lb_conn_load(old));
@@ -116,6 +118,23 @@ static uint32_t progress_of(const struct entry *e)
 	return (uint32_t)e->conn.word & COPY_OPENED;
 }
 
+/*
+ * Is it a UDP flow whose replies this node has passed since it took over? The server has heard from it last, whoever had the port at
+ * the former holder.
+ */
+static bool has_port_in_use(const struct import *i, const struct entry *held)
+{
+	struct lb_env env = {.tables = i->env.tables};
+	const uint16_t took_over = LB_ONCE(env.tables->director->took_over) ?: i->copies->took_over;
+	struct entry reply;
+
+	if (!(held->conn.word & LB_CONN_UDP) || !proof_is_needed(i->copies, &held->conn))
+		return false;
+	if (!took_over || (uint16_t)((held->conn.word >> 32) - took_over) > LB_TICKS_COPY)
+		return false;
+	return find_mate(&env, held, &reply) && !(reply.conn.word & LB_CONN_UNPROVEN);
+}
+
 /* An order of servers that is the same on all nodes. */
 static bool has_lower_server(const struct copy *copy, const struct lb_server *other)
 {
@@ -142,6 +161,7 @@ static bool has_lower_server(const struct copy *copy, const struct lb_server *ot
  *   any                later   any                                                 the copy
  *   any                same    the copy is closed                                  the held one
  *   RELAYED            same    the held one is the holder's own                    the held one
+ *   any                same    the held one is a UDP flow whose port is in use     the held one
  *   any                same    one has got further                                 that one
  *   any                same    bindings                                            the lower server, so that both nodes agree
  *   NEW, OWN, UPDATE   same    the held one is a third node's                      the copy
@@ -170,6 +190,8 @@ static bool wins(const struct import *i, const struct entry *held)
 	if (is_closed(i->in.conn.word))
 		return false;
 	if (i->copy->role == COPY_RELAYED && is_forwarded_here(i->copies, held) && !is_of_earlier_term(i->copies, held))
+		return false;
+	if (has_port_in_use(i, held))
 		return false;
 	if (progress_of(&i->in) != progress_of(held))
 		return progress_of(&i->in) > progress_of(held);
@@ -229,8 +251,10 @@ static bool take_state(struct import *i, struct entry *held, uint32_t state, boo
 	if (!(state & LB_CONN_ESTABLISHED))
 		copy_add_handshake(&i->env, i->copy, &i->in);
 	/* The sender has the TIME-WAIT of its port. Entries that rested here too would fill a standby's table. */
-	if ((state & LB_CONN_FINS) == LB_CONN_FINS && (is_senders(i, held) || (held->conn.word & LB_CONN_FINISHED)))
+	if ((state & LB_CONN_FINS) == LB_CONN_FINS && (is_senders(i, held) || lb_conn_is_finished(held->conn.word)))
 		state |= LB_CONN_FINISHED;
+	else if ((state & LB_CONN_FINS) != LB_CONN_FINS && is_closed(held->conn.word) && proof_is_needed(i->copies, &held->conn))
+		state |= LB_CONN_UNPROVEN;
 	if (!set_flow(&i->env, held, later->conn.word >> 32, stays_own ? state : with_silence(i, state)))
 		return false;
 	i->in.index = held->index;
@@ -305,6 +329,8 @@ static enum copy_result add(struct import *i)
 	if (i->copy->role != COPY_NEW)
 		notes_retire_flow(i->copies, &e);
 	e.conn.word = i->copies->now_ns >> LB_TICK_SHIFT << 32 | (uint32_t)e.conn.word;
+	if (proof_is_needed(i->copies, &e.conn))
+		e.conn.word |= LB_CONN_UNPROVEN;
 	reply = entry_opposite(&e);
 	if (has_reply) {
 		if (!entry_insert(&i->env, &reply))
@@ -343,8 +369,11 @@ static bool merge(struct import *i, enum copy_result *result)
 	struct entry held, port, holder;
 	const bool is_held = entry_find(&i->env, i->in, &held);
 
-	if (is_held && is_same_flow(i, &held))
+	if (is_held && is_same_flow(i, &held)) {
+		if (i->copy->proof)
+			proof_import(i->copies, i->copy, &held);
 		return update(i, &held);
+	}
 	if (i->copy->role == COPY_RETURNED)
 		return true;
 	if (is_held) {

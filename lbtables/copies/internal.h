@@ -108,6 +108,13 @@ void notes_correct(struct copies *c, const struct entry *stale);
 /* For a flow that the table lacks. It may have ended here since the last scan, and a stale copy of it must not hide that. */
 void notes_retire_flow(struct copies *c, const struct entry *e);
 
+/* proof.c. Must the flow with this client's entry be proven before it passes payload? */
+bool proof_is_needed(const struct copies *c, const struct lb_conn *conn);
+/* Tells the peers what one end of an unproven flow has said. False: there was nothing to send. */
+bool proof_send(struct copies *c, const struct entry *client, enum copy_proof proof);
+/* For such a copy, whose flow the node has. */
+void proof_import(struct copies *c, const struct copy *copy, const struct entry *client);
+
 /* Has this node forwarded the connection's last packet, as the holder of its address? */
 static inline bool is_forwarded_here(const struct copies *c, const struct entry *e)
 {
@@ -117,10 +124,8 @@ static inline bool is_forwarded_here(const struct copies *c, const struct entry 
 /* Has another node got the address since then? */
 static inline bool is_of_earlier_term(const struct copies *c, const struct entry *e)
 {
-	const uint32_t shift = e->conn.word & LB_CONN_CLIENT6 ? LB_DEFERS_IPV6_SHIFT : 0;
+	struct lb_env env = {.tables = &c->tables->director};
 
-	if (!(LB_ONCE(c->tables->director.director->defers) >> shift & LB_DEFERS_TO_HOLDER))
-		return false;
-	return is_forwarded_here(c, e);
+	return lb_conn_is_elsewhere(&env, e->conn.word) && is_forwarded_here(c, e);
 }
 #endif

@@ -28,6 +28,13 @@ uint32_t notes_origin(const struct copies *c, const struct entry *e)
 	return note->origin;
 }
 
+uint32_t copies_origin_at(const struct copies *c, uint32_t index)
+{
+	struct entry e;
+
+	return entry_read(&c->tables->director, index, &e) ? notes_origin(c, &e) : 0;
+}
+
 static struct copy_key key_of(const struct entry *e, uint16_t flags)
 {
 	return (struct copy_key){e->conn.addrs, e->conn.ports, (uint16_t)e->conn.to_ports,

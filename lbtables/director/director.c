@@ -316,6 +316,7 @@ static void write_options(struct lb_pool *pool, const struct director_service *s
 	STORE(pool->has_ipv6, has_ipv6_server(service));
 	STORE(pool->affinity_ticks, ticks_of(b->affinity_s));
 	STORE(pool->tries, (uint8_t)service->options.tries);
+	STORE(pool->log, director_log(&service->options));
 	STORE(pool->tcp_ticks, ticks_of(service->options.tcp_timeout_s));
 	STORE(pool->udp_ticks, ticks_of(service->options.udp_timeout_s));
 	STORE(pool->options, (uint16_t)(service->options.flags | (is_by_arp ? LB_POOL_BY_ARP : 0)));

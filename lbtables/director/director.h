@@ -51,6 +51,17 @@ struct director_options {
 	uint32_t tries;                        /* as in struct lb_pool */
 };
 
+/* Flags that a pool keeps apart from its options. */
+enum { DIRECTOR_LOGS_ERRORS = 1 << 17, DIRECTOR_LOGS_ALL = 1 << 18, DIRECTOR_LOGS = DIRECTOR_LOGS_ERRORS | DIRECTOR_LOGS_ALL };
+
+/* enum lb_log */
+static inline uint8_t director_log(const struct director_options *options)
+{
+	if (options->flags & DIRECTOR_LOGS_ALL)
+		return LB_LOG_ALL;
+	return options->flags & DIRECTOR_LOGS_ERRORS ? LB_LOG_ERRORS : LB_LOG_OFF;
+}
+
 /* Of a server whose health check fails. */
 static inline uint8_t director_failed_state(const struct director_options *options)
 {

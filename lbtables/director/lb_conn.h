@@ -19,6 +19,7 @@
  */
 #include "lbtables/director/lb_conn6.h"
 #include "lbtables/director/lb_conn_life.h"
+#include "lbtables/director/lb_event.h"
 #include "lbtables/director/lb_filter.h"
 #include "lbtables/director/lb_outcome_server.h"
 #include "lbtables/frontend/lb_settings.h"
@@ -293,13 +294,14 @@ lb_cold int lb_conn_remove(struct lb_env *env, uint32_t index, uint64_t word)
 	return 1;
 }
 
-/* Counts a flow's change from the old word, and returns 1. Inlined, it would deepen the stack of lb_conn_touch's retries. */
+/* Counts and reports a flow's change from the old word, and returns 1. Inlined, it would deepen its callers' stacks. */
 lb_cold int lb_conn_touched(struct lb_env *env, const struct lb_conn *conn, uint64_t old)
 {
 	if (!env || !conn)
 		return 1;
 	lb_server_load_add(env, old, lb_conn_load(conn->word) - lb_conn_load(old));
 	lb_outcome_touched(env, conn, old, conn->word);
+	lb_event_touched(env, conn, old);
 	return 1;
 }
 
@@ -340,7 +342,7 @@ lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now,
 	return entry != (struct lb_conn *)0;
 }
 
-/* The same without a call, unless another CPU interferes. */
+/* The same without a call, unless the state changes or another CPU interferes. */
 lb_inline bool lb_conn_touch_inline(struct lb_env *env, struct lb_lookup *l, uint32_t now, uint32_t state)
 {
 	const uint64_t old = l->conn.word, next = lb_conn_next(old, now, state);
@@ -352,10 +354,8 @@ lb_inline bool lb_conn_touch_inline(struct lb_env *env, struct lb_lookup *l, uin
 	if (!entry || __sync_val_compare_and_swap(&entry->word, old, next) != old)
 		return lb_conn_touch(env, l, now, state);
 	l->conn.word = next;
-	if (!(old & LB_CONN_REPLY)) {
-		lb_server_load_add(env, old, lb_conn_load(next) - lb_conn_load(old));
-		lb_outcome_touched(env, &l->conn, old, next);
-	}
+	if (!(old & LB_CONN_REPLY) && (uint32_t)old != (uint32_t)next)
+		lb_conn_touched(env, &l->conn, old);
 	return true;
 }
 

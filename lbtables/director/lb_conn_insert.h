@@ -55,7 +55,7 @@ lb_cold uint64_t lb_conn_victim_rank(struct lb_env *env, uint32_t index, const s
 	if (is_masqueraded && lb_conn_rests_port(conn.word) && idle < timeout)
 		return (uint64_t)LB_RANK_LAST_RESORT << 32 | index;
 	/* These go first. */
-	if (lb_conn_is_half_open(conn.word) || (conn.word & LB_CONN_RECORD) == LB_CONN_RECORD || (conn.word & LB_CONN_FINISHED) ||
+	if (lb_conn_is_half_open(conn.word) || (conn.word & LB_CONN_RECORD) == LB_CONN_RECORD || lb_conn_is_finished(conn.word) ||
 	    (conn.word & (LB_CONN_FINS | LB_CONN_REPLY)) == LB_CONN_FINS)
 		overdue += LB_TICKS_REST;
 	if (idle >= timeout)
@@ -119,7 +119,7 @@ lb_inline bool lb_conn_is_spent(const struct lb_conn *entry, uint64_t word, uint
 {
 	struct lb_conn conn;
 
-	if (word & LB_CONN_FINISHED)
+	if (lb_conn_is_finished(word))
 		return lb_conn_idle(word, now) >= LB_TICKS_SETTLED;
 	if (used < LB_CONN_CROWDED || lb_conn_idle(word, now) < LB_TICKS_REST >> (used - LB_CONN_CROWDED))
 		return false;

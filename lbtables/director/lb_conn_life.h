@@ -131,6 +131,16 @@ lb_inline uint32_t lb_conn_options(struct lb_env *env, uint64_t word)
 	return pool ? LB_PEEK(pool->options) : 0;
 }
 
+/* Does the holder of the flow's address forward it, and is that another node? */
+lb_inline bool lb_conn_is_elsewhere(struct lb_env *env, uint64_t word)
+{
+	const struct lb_director *director = lb_env_director(env);
+	const uint32_t shift = word & LB_CONN_CLIENT6 ? LB_DEFERS_IPV6_SHIFT : 0;
+
+	return director && (LB_ONCE(director->defers) >> shift & LB_DEFERS_TO_HOLDER) &&
+	       (lb_conn_options(env, word) & LB_POOL_BY_ARP);
+}
+
 /* Was the flow opened with udp_no_reply, which its service no longer has? */
 lb_inline bool lb_conn_outlives_no_reply(struct lb_env *env, uint64_t word)
 {

@@ -132,7 +132,7 @@ lb_cold int lb_client_note_return(struct lb_env *env, struct lb_directed *d)
 /* For a segment that has found the entry with this word. The reset that answers a stray ACK has none itself. */
 lb_inline bool lb_awaits_later_connection(struct lb_env *env, uint64_t word, uint32_t tcp_flags)
 {
-	const bool has_ended = word & (LB_CONN_FINISHED | LB_CONN_RESET);
+	const bool has_ended = lb_conn_is_finished(word) || (word & LB_CONN_RESET);
 	const bool answers_stray = (tcp_flags & (LB_TCP_RST | LB_TCP_ACK)) == LB_TCP_RST;
 
 	return (has_ended || answers_stray) && lb_may_be_superseded(env, word);
@@ -166,19 +166,23 @@ lb_cold int lb_is_known_reply_for_holder(struct lb_env *env, const struct lb_dir
 	return !lb_is_machines_address(lb_env_state(env), (uint32_t)(d->flow.conn.addrs >> 32));
 }
 
+/* Has no service the port to which the packet with the key in d->flow goes? */
+lb_inline bool lb_is_for_no_service(struct lb_env *env, const struct lb_directed *d)
+{
+	const uint32_t index = lb_port_index((uint16_t)(d->flow.conn.ports >> 16), d->flow.conn.word & LB_CONN_UDP);
+
+	return !lb_port_read(env, index, (uint32_t)(d->flow.conn.addrs >> 32)).ring;
+}
+
 /* For a packet to a frontend's address that has no flow. The kernel itself routes those to a floating address. */
 lb_cold int lb_is_unknown_reply_for_holder(struct lb_env *env, const struct lb_directed *d, uint32_t destination_be,
 					   uint32_t is_ipv6)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
-	uint32_t index;
 
 	if (!director || LB_ENV_HAIRPIN(env) || !lb_defers(director, LB_DEFERS_TO_HOLDER, is_ipv6))
 		return 0;
-	if (!lb_may_be_reply(env, director, d, destination_be))
-		return 0;
-	index = lb_port_index((uint16_t)(d->flow.conn.ports >> 16), d->flow.conn.word & LB_CONN_UDP);
-	return !lb_port_read(env, index, (uint32_t)(d->flow.conn.addrs >> 32)).ring;
+	return lb_may_be_reply(env, director, d, destination_be) && lb_is_for_no_service(env, d);
 }
 
 lb_inline int lb_direct_relay(struct lb_directed *d)

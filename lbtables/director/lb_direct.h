@@ -61,15 +61,13 @@ lb_inline int lb_direct_to_holder(struct lb_env *env, struct lb_directed *d, con
 	return lb_direct_relay(d);
 }
 
-/* A client's packet for a port with servers. */
+/* A client's packet for a port with servers, with d->opening and d->ring. */
 lb_inline int lb_direct_request(struct lb_env *env, const struct lb_director *director, struct lb_directed *d,
 				const struct lb_ip *p, struct lb_port port)
 {
 	int action = LB_DIRECT_SKIP;
 
-	d->opening = lb_is_opening(p);
 	d->placed = p->ttl == LB_TTL_PLACED;
-	d->ring = port.ring;
 	lb_open_reset(d);
 	if (LB_PEEK(director->defers) && lb_is_for_holder(env, d, p->ipv6))
 		return lb_is_for_kernel(env, d, p->ipv6) ? LB_DIRECT_LEAVE : lb_direct_to_holder(env, d, p);
@@ -252,27 +250,54 @@ lb_inline int lb_direct_frontend(struct lb_env *env, const struct lb_director *d
 		return LB_DIRECT_SKIP;
 	if (!addressed)
 		return LB_DIRECT_LEAVE;
+	d->flow.conn.word &= LB_CONN_LIVE | LB_CONN_UDP;
+	d->opening = lb_is_opening(p);
+	d->ring = port.ring;
 	refusal = lb_access_keeps_out(env, &port, p->saddr_be, p->daddr_be);
 	if (refusal)
 		return refusal == LB_REFUSE_ADDRESS ? LB_DIRECT_LEAVE : lb_direct_drop(d, LB_REASON_DROP_ACCESS);
 	if (p->ttl <= 1)
 		return lb_direct_icmp(d, LB_ICMP_TIME_EXCEEDED, 0, LB_REASON_ICMP_TIME_EXCEEDED);
-	d->flow.conn.word &= LB_CONN_LIVE | LB_CONN_UDP;
 	d->now = LB_ENV_TICK(env);
 	return lb_direct_request(env, director, d, p, port);
 }
 
+/* Is it a segment that only a connection's other end would answer? The daemon reads the answers to its probes from a socket. */
+lb_inline bool lb_direct_expects_answer(const struct lb_ip *p)
+{
+	if (p->icmp || (p->tcp_flags & (LB_TCP_ACK | LB_TCP_RST)) != LB_TCP_ACK)
+		return false;
+	return lb_swap16(p->dport_be) < LB_PROBE_PORT_FIRST;
+}
+
 /*
  * For a packet that has no flow and no frontend, with its key in d->flow. After a takeover it may be a server's reply whose copy is
- * on its way. The kernel would refuse it or route it untranslated, and either resets the connection.
+ * on its way. The kernel would refuse it or route it untranslated, and either resets the connection. If no copy comes, the
+ * connection is lost, and no kernel tells its server at an announced address. is_ours: lb_open must do so.
  */
-lb_cold int lb_direct_stray(struct lb_env *env, struct lb_directed *d, uint32_t destination_be)
+lb_cold int lb_direct_stray(struct lb_env *env, struct lb_directed *d, uint32_t destination_be, uint32_t is_ours)
 {
 	const struct lb_director *director = env && d ? lb_env_director(env) : (const struct lb_director *)0;
 
-	if (!director || !lb_has_just_taken_over(env, director) || !lb_may_be_reply(env, director, d, destination_be))
+	if (!director || !lb_may_be_reply(env, director, d, destination_be))
 		return LB_DIRECT_SKIP;
-	return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+	if (is_ours && lb_is_for_no_service(env, d)) {
+		d->flow.conn.word |= LB_CONN_REPLY;
+		d->now = LB_ENV_TICK(env);
+		d->opening = d->placed = false;
+		d->state = 0;
+		return LB_DIRECT_OPEN;
+	}
+	if (LB_PEEK(director->took_over) && lb_has_just_taken_over(env, director))
+		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+	return LB_DIRECT_SKIP;
+}
+
+/* is_frontend: the packet is for a frontend's address. The holder's route leads one for a floating address back to the director. */
+lb_inline bool lb_direct_answers_stray(struct lb_env *env, const struct lb_ip *p, bool is_frontend)
+{
+	(void)env;
+	return lb_direct_expects_answer(p) && !LB_ENV_HAIRPIN(env) && (is_frontend || LB_ENV_ROUTED(env));
 }
 
 /* A packet with ports, or an ICMP error that quotes some. */
@@ -280,16 +305,23 @@ lb_inline int lb_direct_ports(struct lb_env *env, const struct lb_config *config
 			      struct lb_directed *d, const struct lb_ip *p, bool addressed)
 {
 	int action = addressed ? lb_direct_reply(env, director, d, p, p->addrs) : LB_DIRECT_SKIP;
+	bool is_frontend;
 
-	if (action == LB_DIRECT_SKIP && lb_is_own(env, config, p->daddr_be)) {
+	if (action != LB_DIRECT_SKIP)
+		return action;
+	is_frontend = lb_is_own(env, config, p->daddr_be);
+	if (is_frontend) {
 		action = lb_direct_frontend(env, director, d, p, addressed);
 		if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->defers) &&
 		    lb_is_unknown_reply_for_holder(env, d, p->daddr_be, 0))
 			return lb_direct_to_holder(env, d, p);
 	}
-	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over) && lb_direct_stray(env, d, p->daddr_be))
-		return LB_DIRECT_DROP;
-	return action;
+	if (action != LB_DIRECT_SKIP || !addressed || !LB_PEEK(director->awaits))
+		return action;
+	action = lb_direct_stray(env, d, p->daddr_be, lb_direct_answers_stray(env, p, is_frontend));
+	if (action == LB_DIRECT_SKIP)
+		return LB_DIRECT_SKIP;
+	return action == LB_DIRECT_OPEN ? LB_DIRECT_OPEN : LB_DIRECT_DROP; /* the verifier must know that it is not forwarded */
 }
 
 /* What follows the lookup, or lb_open. */

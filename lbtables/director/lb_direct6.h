@@ -87,12 +87,12 @@ lb_inline int lb_direct6_found(struct lb_env *env, struct lb_directed *d, const 
 	return action;
 }
 
-lb_cold int lb_direct6_stray(struct lb_env *env, struct lb_directed *d)
+lb_cold int lb_direct6_stray(struct lb_env *env, struct lb_directed *d, uint32_t is_ours)
 {
 	const struct lb_director *director = env ? lb_env_director(env) : (const struct lb_director *)0;
 	const struct lb_packet6 *p6 = director ? lb_packet6(env) : (const struct lb_packet6 *)0;
 
-	return director && p6 ? lb_direct_stray(env, d, lb_conn_name(director, p6->frontend)) : LB_DIRECT_SKIP;
+	return director && p6 ? lb_direct_stray(env, d, lb_conn_name(director, p6->frontend), is_ours) : LB_DIRECT_SKIP;
 }
 
 lb_cold int lb_direct6_is_reply_for_holder(struct lb_env *env, struct lb_directed *d)
@@ -153,8 +153,8 @@ lb_inline int lb_direct6_find(struct lb_env *env, LB_ENV_HOOK *hook, const struc
 		if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->defers) && lb_direct6_is_reply_for_holder(env, d))
 			return lb_direct_to_holder(env, d, &p);
 	}
-	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->took_over))
-		return lb_direct6_stray(env, d);
+	if (action == LB_DIRECT_SKIP && addressed && LB_PEEK(director->awaits))
+		return lb_direct6_stray(env, d, lb_direct_answers_stray(env, &p, p6->own));
 	return lb_direct6_found(env, d, &p, action);
 }
 

@@ -106,7 +106,7 @@ lb_inline int lb_direct6_fast(struct lb_env *env, const struct lb_config *config
 	}
 	if (!lb_conn_at_home(env, director, &d->flow) && !lb_direct_fast_away(env, director, &d->flow))
 		return LB_DIRECT_UNDECIDED;
-	if ((flow->word & (LB_CONN_LOCAL | LB_CONN_ROUTED | LB_CONN_IPV6)) != LB_CONN_IPV6)
+	if ((flow->word & LB_CONN_NOT_PLAIN) != LB_CONN_IPV6)
 		return LB_DIRECT_UNDECIDED;
 	if (lb_is_holders_flow(env, director, flow->word, 1) || !lb_direct6_fast_ends(env, ip, flow, d6))
 		return LB_DIRECT_UNDECIDED;

@@ -6,6 +6,7 @@
 
 #define LB_ENV_DIRECTOR(env)  (&(env)->tables->director)
 #define LB_ENV_DIRECTED6(env) ((env)->directed6)
+#define LB_ENV_EVENTS(env)    ((env)->tables->director.events)
 #include "lbtables/director/lb_director_env_tables.h"
 
 lb_inline struct lb_task_counters *lb_env_server_counters(struct lb_env *env, uint32_t id)
@@ -59,6 +60,7 @@ static inline int lb_host_refuse(struct lb_env *env, struct lb_host_frame *f, co
 	const struct lb_frame frame = {f->bytes + f->head, f->bytes + f->head + f->length, f->length};
 	struct lb_verdict v = {0};
 
+	lb_direct_report_refusal(env, d);
 	if (action == LB_DIRECT_ICMP) {
 		lb_direct_answer(p, d, &v);
 		d->reason = v.reason;

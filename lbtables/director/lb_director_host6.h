@@ -38,6 +38,7 @@ static inline int lb_host_refuse6(struct lb_env *env, struct lb_host_frame *f, s
 	if (!lb_is_ipv6_frame(&frame))
 		return lb_host_refuse(env, f, &p, d,
 				      lb_direct6_parse(env, &frame, LB_ETH_LEN, false, &p) ? action : LB_DIRECT_DROP);
+	lb_direct_report_refusal(env, d);
 	lb_env_count(env, d->reason);
 	if (action == LB_DIRECT_ICMP)
 		return lb_host_icmp6(env, f, &v) ? action : LB_DIRECT_DROP;

@@ -2,7 +2,7 @@
 #ifndef FL_LBTABLES_DIRECTOR_LB_DIRECTOR_TABLES_H
 #define FL_LBTABLES_DIRECTOR_LB_DIRECTOR_TABLES_H
 /* Where the director's tables lie in this process: mmapped BPF maps or the heap. */
-#include "lbtables/director/lb_director_types.h"
+#include "lbtables/director/lb_event_types.h"
 
 /* All NULL on a node that has had neither an IPv6 server nor an IPv6 frontend with servers. */
 struct lb_director_tables6 {
@@ -21,6 +21,7 @@ struct lb_director_tables {
 	uint64_t *tags;                  /* a word for each group */
 	struct lb_conn *conns;           /* LB_CONN_WAYS for each group */
 	struct lb_lease_bucket *leases;  /* lb_lease_buckets(groups); NULL as state is */
+	struct lb_events *events;        /* NULL: packets report none. It is not freed with the rest */
 	uint32_t cell_count, groups;
 	uint32_t pool_count, server_count; /* not 0: only so many have memory yet, and the rest reads as free */
 	struct lb_director_tables6 ipv6;

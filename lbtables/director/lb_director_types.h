@@ -176,11 +176,14 @@ enum { LB_POOL_NEEDS_FLOWS = LB_POOL_PROXY | LB_POOL_RESETS };
  */
 enum { LB_POOL_SHARE_SHIFT = 8, LB_POOL_LAST_SHARE_SHIFT = 12, LB_POOL_SHARES_MAX = 16 };
 
+enum lb_log { LB_LOG_OFF, LB_LOG_ERRORS, LB_LOG_ALL };
+
 /* A service's servers. Cells hold server ids and change in place, so a reader checks the server's pool. */
 struct lb_pool {
 	uint64_t members;    /* in the order of IPVS's list: the last configured server comes first */
 	uint64_t ring;       /* empty unless the scheduler hashes */
-	uint8_t reserved[7]; /* the programs of earlier releases write it, and zeros into the next byte */
+	uint8_t reserved[6]; /* the programs of earlier releases write it and the next byte, and zeros into the one after */
+	uint8_t log;         /* enum lb_log */
 	uint8_t tries;       /* of a handshake; 0: the default */
 	uint64_t name;       /* hash of the service's name; 0: the entry is free */
 	uint64_t digest;     /* the writer's: of the input of members and ring */
@@ -383,6 +386,7 @@ enum {
 	LB_CONN_RECORD = LB_CONN_BINDING | LB_CONN_REPLY, /* a kind */
 	/* A kind without LB_CONN_LIVE: when an unknown connection's first packet came. Also lb_conn_key_returned and histories. */
 	LB_CONN_MISSED = LB_CONN_REPLY,
+	LB_CONN_SAID = LB_CONN_RECORD, /* another: the numbers of one end's last segment (lb_proof.h) */
 	/* A one-way connection that its server may have reset unseen. It is not active until its client's next packet. */
 	LB_CONN_DORMANT = LB_CONN_FIN_SERVER,
 	/* UDP has other uses for TCP's states. The reply's entry counts the requests without a reply, and stays at 7. */
@@ -391,8 +395,15 @@ enum {
 	LB_CONN_REQUESTS = LB_CONN_ESTABLISHED | LB_CONN_FINS,
 	LB_CONN_NO_REPLY = LB_CONN_ABORTED, /* with LB_CONN_COUNTED: clients share the reply's entry, which drops */
 };
-/* A state: both FINs are acknowledged, and the port's lease has the TIME-WAIT. The entries serve only a repeated FIN. */
-#define LB_CONN_FINISHED (1U << 31)
+/* The source port may be another connection's by now, so the flow passes no payload to its client without a proof (lb_proof.h). */
+#define LB_CONN_UNPROVEN (1U << 31)
+/* That, after both FINs: the port's lease has the TIME-WAIT, and the entries serve only a repeated FIN. */
+#define LB_CONN_FINISHED (LB_CONN_UNPROVEN | LB_CONN_FINS)
+
+lb_inline bool lb_conn_is_finished(uint64_t word)
+{
+	return (word & LB_CONN_FINISHED) == LB_CONN_FINISHED;
+}
 
 lb_inline uint32_t lb_conn_server(uint64_t word)
 {

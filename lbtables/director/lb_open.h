@@ -34,6 +34,38 @@ lb_inline int lb_direct_reset(struct lb_directed *d)
 	return d->state & LB_CONN_RESET ? LB_DIRECT_DROP : LB_DIRECT_RESET;
 }
 
+/* Does a packet with this verdict leave its client without a flow? */
+lb_inline bool lb_reason_refuses(uint32_t reason)
+{
+	switch (reason) {
+	case LB_REASON_ICMP_UNREACHABLE:
+	case LB_REASON_SERVERS_FULL:
+	case LB_REASON_DROP_ACCESS:
+	case LB_REASON_DROP_RATE:
+	case LB_REASON_DROP_SOURCE_PORTS:
+	case LB_REASON_DROP_SERVER_FLOWS:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* For any packet that is not forwarded, from the target that counts it. */
+lb_cold int lb_direct_report_refusal(struct lb_env *env, const struct lb_directed *d)
+{
+	const struct lb_settings *settings;
+
+	if (!env || !d || !LB_ENV_EVENTS(env) || !lb_reason_refuses(d->reason))
+		return 0;
+	if (!d->opening && !(d->flow.conn.word & LB_CONN_UDP))
+		return 0;
+	settings = lb_env_settings(env, d->ring);
+	if (settings)
+		lb_event_report(env, &d->flow.conn, LB_EVENT_REFUSED,
+				(uint32_t)d->reason << LB_EVENT_REASON_SHIFT | LB_PEEK(settings->pool));
+	return 0;
+}
+
 /* For a client's packet, before anything can make it a retry. */
 lb_inline void lb_open_reset(struct lb_directed *d)
 {
@@ -256,6 +288,7 @@ lb_inline void lb_open_count(struct lb_env *env, const struct lb_directed *d)
 
 	if (d->opening)
 		lb_outcome_server_syn(env, &d->flow.conn);
+	lb_event_report(env, &d->flow.conn, LB_EVENT_OPENED, d->pick.is_retry);
 	counters = lb_env_server_counters(env, d->pick.server);
 	if (counters)
 		counters->flows++;
@@ -385,6 +418,8 @@ lb_cold int lb_open(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d
 		return d ? lb_direct_drop(d, LB_REASON_DROP_INTERNAL) : LB_DIRECT_DROP;
 	if (lb_open_adopts(d) && !d->placed && lb_open_awaits_copy(env, d))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+	if (d->flow.conn.word & LB_CONN_REPLY) /* of a lost connection (lb_direct_stray) */
+		return lb_direct_reset(d);
 	action = lb_open_choose(env, d);
 	if (action != LB_DIRECT_OPEN)
 		return action;

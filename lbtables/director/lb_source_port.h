@@ -95,7 +95,7 @@ lb_cold int lb_port_yields_tcp(struct lb_env *env, struct lb_directed *d, uint32
 	/* A SYN that met silence may fare better elsewhere. After the client's reset the server has let go of this port. */
 	if (!(word & LB_CONN_ESTABLISHED) && ((d->options & LB_POOL_PROXY) || (has_numbers && !(word & LB_CONN_RESET))))
 		returns = false;
-	if (returns || ((word & LB_CONN_FINISHED) && has_numbers))
+	if (returns || (lb_conn_is_finished(word) && has_numbers))
 		return 1;
 	if (lb_conn_rests_port(word))
 		return lb_probe_uses_leases(d) && lb_probe_spare(env, d);
@@ -217,7 +217,7 @@ lb_cold int lb_port_take(struct lb_env *env, struct lb_directed *d, int has_port
 			return LB_PROBE_BUSY;
 		}
 		/* Each packet of a finished connection looks for its mate, which spares this SYN a cache miss. */
-		forgets_client = !returns && !(d->other.conn.word & LB_CONN_FINISHED);
+		forgets_client = !returns && !lb_conn_is_finished(d->other.conn.word);
 		lb_conn_key_opposite(&d->other.conn, &d->record.conn);
 	}
 	if (!lb_port_take_lease(env, d))

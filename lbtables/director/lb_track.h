@@ -6,6 +6,7 @@
 #include "lbtables/director/lb_doubt.h"
 #include "lbtables/director/lb_note.h"
 #include "lbtables/director/lb_open.h"
+#include "lbtables/director/lb_proof.h"
 #include "lbtables/director/lb_refusal.h"
 #include "lbtables/director/lb_task_share.h"
 #include "lbtables/packet/lb_packet6.h"
@@ -128,6 +129,8 @@ lb_cold int lb_track_need_of(struct lb_env *env, const struct lb_directed *d, ui
 	if (!env || !d)
 		return LB_NEEDS_NOTHING;
 	word = d->flow.conn.word;
+	if (word & LB_CONN_UNPROVEN)
+		return LB_NEEDS_TRACK;
 	if (word & LB_CONN_REPLY ? lb_track_ends_silence(word, d->now) : lb_direct_may_be_stale(env, d))
 		return LB_NEEDS_TRACK;
 	if (lb_conn_outlives_no_reply(env, word))
@@ -250,6 +253,8 @@ lb_inline int lb_track_datagram(struct lb_env *env, LB_ENV_HOOK *hook, struct lb
 {
 	const uint64_t word = d->flow.conn.word;
 
+	if ((word & LB_CONN_UNPROVEN) && !lb_proof_by_time(env, d))
+		return lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE);
 	if (lb_node_port_cedes(env, hook, d))
 		return lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE);
 	if (!d->state || ((word & LB_CONN_ANSWERED) && lb_conn_idle(word, d->now) <= 0))
@@ -318,6 +323,25 @@ lb_inline int lb_track_finish(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_d
 	return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 }
 
+/* For a server's segment whose entry has LB_CONN_UNPROVEN. LB_DIRECT_TRACK: it goes on like any other. */
+lb_inline int lb_track_unproven_reply(struct lb_env *env, struct lb_directed *d)
+{
+	int action;
+
+	if (lb_proof_accepts_probe(d)) {
+		d->state = lb_direct_state(LB_TCP_RST, d->flow.conn.word);
+		lb_direct_note(env, d, 0);
+		d->state = 0;
+		return lb_direct_reset(d);
+	}
+	action = lb_proof_reply(env, d);
+	if (action == LB_DIRECT_EDIT && d->segment.numbers.payload) { /* a client that ignores the keep-alive has vanished */
+		d->state = lb_direct_state(LB_TCP_ACK, d->flow.conn.word);
+		lb_direct_note(env, d, LB_NOTE_NEEDS_ACK);
+	}
+	return action;
+}
+
 /* lb_track for a server's packet. */
 lb_cold int lb_track_reply(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
@@ -339,6 +363,10 @@ lb_cold int lb_track_reply(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_dire
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	if (lb_node_port_is_in_doubt(d->flow.conn.word, d->segment.numbers.flags) && lb_node_port_cedes(env, hook, d))
 		return LB_DIRECT_LEAVE;
+	if (d->flow.conn.word & LB_CONN_UNPROVEN)
+		action = lb_track_unproven_reply(env, d);
+	if (action != LB_DIRECT_TRACK)
+		return lb_track_finish(env, hook, d, action);
 	action = lb_track_numbers(env, d, true);
 	if (action == LB_DIRECT_SKIP || action == LB_DIRECT_DROP)
 		return action == LB_DIRECT_SKIP ? LB_DIRECT_TO_CLIENT : action;
@@ -362,6 +390,15 @@ lb_inline int lb_track_second_syn(struct lb_env *env, struct lb_directed *d)
 	return LB_DIRECT_OPEN;
 }
 
+/* For a datagram whose flow is unproven, or passes no reply although its service does. */
+lb_inline int lb_track_request_datagram(struct lb_env *env, struct lb_directed *d)
+{
+	if (!lb_conn_outlives_no_reply(env, d->flow.conn.word) && lb_proof_by_time(env, d) && lb_direct_note(env, d, 0))
+		return LB_DIRECT_TO_SERVER;
+	lb_conn_remove(env, d->flow.index, d->flow.conn.word);
+	return LB_DIRECT_OPEN;
+}
+
 /* lb_track for a client's packet. */
 lb_cold int lb_track_request(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
@@ -369,10 +406,8 @@ lb_cold int lb_track_request(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 
 	if (!env || !d)
 		return LB_DIRECT_DROP;
-	if (d->flow.conn.word & LB_CONN_UDP) { /* it passes no reply, but its service does */
-		lb_conn_remove(env, d->flow.index, d->flow.conn.word);
-		return LB_DIRECT_OPEN;
-	}
+	if (d->flow.conn.word & LB_CONN_UDP)
+		return lb_track_request_datagram(env, d);
 	if (lb_direct_may_be_stale(env, d) && lb_open_awaits_copy(env, d))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	if (!lb_segment_read(env, hook, &d->segment))
@@ -384,6 +419,9 @@ lb_cold int lb_track_request(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 		return lb_direct_note(env, d, 0) ? LB_DIRECT_TO_SERVER : lb_direct_drop(d, LB_REASON_DROP_FLOW_RACE);
 	if (lb_awaits_later_connection(env, d->flow.conn.word, d->segment.numbers.flags))
 		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+	/* The reset has the segment's own number, so a forged one ends nothing. */
+	if ((d->flow.conn.word & LB_CONN_UNPROVEN) && lb_proof_refutes_request(env, d))
+		return lb_may_be_superseded(env, d->flow.conn.word) ? lb_direct_drop(d, LB_REASON_AWAITS_COPY) : lb_direct_reset(d);
 	action = lb_track_numbers(env, d, false);
 	/* These three leave the flow's state as it is. */
 	if (action == LB_DIRECT_LEAVE || action == LB_DIRECT_DROP || action == LB_DIRECT_RESET)

@@ -41,7 +41,7 @@ void director_correct_active(const struct lb_director_tables *t, uint64_t now_ns
  */
 static bool is_tcp_in_use(uint64_t word, int32_t idle)
 {
-	if (word & (LB_CONN_RESET | LB_CONN_FINISHED))
+	if ((word & LB_CONN_RESET) || lb_conn_is_finished(word))
 		return false;
 	if ((word & LB_CONN_ONE_WAY) && (word & LB_CONN_DORMANT))
 		return false;

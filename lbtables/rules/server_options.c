@@ -30,6 +30,8 @@ const struct server_option server_options[] = {
     {NAMED("udp_per_datagram", "udp-per-datagram"), SWITCH(0, LB_POOL_PER_DATAGRAM), .protocol = IPPROTO_UDP},
     {NAMED("on_down", "on-down"), .kind = SERVER_OPTION_CHOICE, .words = {"keep", "reset"}, .flags = {0, LB_POOL_RESETS}},
     {NAMED("hairpin", "hairpin"), SWITCH(LB_POOL_NO_HAIRPIN, 0), ONLY_WITH(LB_FORWARD_NAT)},
+    {NAMED("log", "log"), .kind = SERVER_OPTION_CHOICE, .words = {"off", "errors", "all"},
+     .flags = {0, DIRECTOR_LOGS_ERRORS, DIRECTOR_LOGS_ALL}, .level = BALANCING_LOG_LEVEL},
     {NAMED("check", "check"), .kind = SERVER_OPTION_JSON},
     {0},
 };

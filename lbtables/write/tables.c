@@ -196,7 +196,7 @@ int tables_set_config(struct tables *t, const struct lb_config *config)
 	}
 	next.flow_mask = now->flow_mask ? now->flow_mask : t->l->flow_buckets - 1;
 	next.index_mask = t->l->index_buckets - 1;
-	next.sample_mask = now->sample_mask;
+	next.is_watched = now->is_watched;
 	/* Word by word: no reader sees half a field, and most do not change. */
 	for (size_t i = 0; i < sizeof(next) / 8; i++)
 		if (((uint64_t *)now)[i] != ((uint64_t *)&next)[i])

@@ -8,8 +8,10 @@
 #include "control/base/nanoseconds.h"
 #include "dataplane/kernel/apply/route_marks.h"
 #include "dataplane/kernel/load/entries.h"
+#include "dataplane/kernel/load/event_ring.h"
 #include "dataplane/kernel/load/sizes.h"
 #include "lbtables/director/director.h"
+#include "lbtables/events/reader.h"
 #include "lbtables/lb_reason_text.h"
 #include "perf/harness.h"
 #include "perf/network.h"
@@ -99,9 +101,20 @@ static int write_config(struct node *node, const struct side_plan *side, struct 
 		err = tables_set_addresses6(writer, addresses6, side->is_cluster ? 2 : 1);
 	if (!err)
 		err = director_set_config(&node->maps.tables.director, &director);
-	if (side->is_cluster) /* as dataplane/sync has it while the peers are up to date */
-		node->maps.tables.director.director->awaits = LB_AWAITS_BRIEFLY;
 	return err;
+}
+
+/* As dataplane/sync has it while the peers are up to date. No thread reads the events, which costs their writers nothing. */
+static int join_peers(struct node *node)
+{
+	struct lb_director_tables *t = &node->maps.tables.director;
+	const int err = event_ring_open_unpinned(node->maps.fd[XDP_MAP_EVENTS], &t->events);
+
+	if (err)
+		return err;
+	events_set_wanted(t->events, LB_EVENTS_FOR_COPIES, true);
+	t->director->awaits = LB_AWAITS_BRIEFLY;
+	return 0;
 }
 
 /* README.md's file for three nodes, on the first of them. */
@@ -188,6 +201,8 @@ int node_open(struct node *node, const struct side_plan *side, const struct benc
 		err = tables_open(&node->maps.tables, no_grace, NULL, &writer);
 	if (!err)
 		err = write_config(node, side, writer);
+	if (!err && side->is_cluster)
+		err = join_peers(node);
 	if (!err)
 		err = write_service(node, side, c, writer);
 	if (!err)
@@ -200,6 +215,7 @@ int node_open(struct node *node, const struct side_plan *side, const struct benc
 
 void node_close(struct node *node)
 {
+	event_ring_unmap(node->maps.tables.director.events);
 	xdp_maps_close(&node->maps);
 	for (enum object_id id = 0; id < OBJECT_COUNT; id++)
 		object_close(&node->objects[id]);

@@ -39,6 +39,7 @@ STEPS = [
     Step("director/failover", f"{DIRECTOR}/test_director_failover", times=50),
     Step("director/handover", f"{DIRECTOR}/test_director_handover", times=20),
     Step("director/stale-copies", f"{DIRECTOR}/test_director_stale_copies", times=20),
+    Step("director/proof", f"{DIRECTOR}/test_director_proof_history", times=20),
     Step("director/loans", f"{DIRECTOR}/test_director_loans_history", times=10),
     Step("director/site", f"FL_SECONDS=70 {DIRECTOR}/test_director_site"),
     Step("director/leases", f"FL_ROUNDS=50 {DIRECTOR}/test_director_leases"),

@@ -121,6 +121,7 @@ static void read_peers(struct facts *facts, const struct lb_tables *tables, cons
 	if (names)
 		find_outsider(facts, pin_dir, names);
 	dp_sync_read(pin_dir, &facts->sync);
+	facts->connection_log = dp_log_status_read(pin_dir);
 	facts->survival = dp_survival_read(pin_dir);
 	read_ipsec(facts, tables->config, pin_dir);
 	for (size_t i = 0; i < facts->peer_count; i++)

@@ -16,6 +16,7 @@
 #include "dataplane/kernel/load/verifier.h"
 #include "dataplane/status.h"
 #include "dataplane/survival.h"
+#include "dataplane/connection_log.h"
 #include "dataplane/sync_status.h"
 #include "lbtables/ip_address.h"
 
@@ -101,6 +102,7 @@ enum firewall { FIREWALL_OTHER, FIREWALL_FIREWALLD, FIREWALL_UFW };
 struct facts {
 	/* The data plane. */
 	struct dp_sync sync;
+	struct dp_log_status connection_log;
 	struct dp_survival survival;
 	bool attached, xdp; /* xdp: as the tables say */
 	struct dp_status status;

@@ -23,4 +23,5 @@ void findings_of_ipv6(json_t *all, const struct facts *facts);
 void findings_of_peers(json_t *all, const struct facts *facts);
 void findings_of_servers(json_t *all, const struct facts *facts);
 void findings_of_sync(json_t *all, const struct facts *facts);
+void findings_of_log(json_t *all, const struct facts *facts);
 #endif

@@ -77,7 +77,7 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 
 	if (!tables_of(dp))
 		return 0;
-	err = mesh_parts_check_servers(mesh, error) ?: server_routes_begin(dp, mesh);
+	err = mesh_parts_check_servers(mesh, error) ?: flow_events_begin(dp, mesh, error) ?: server_routes_begin(dp, mesh);
 	if (err)
 		return err;
 	memset(dp->servers.kept, 0, sizeof(dp->servers.kept));
@@ -187,7 +187,9 @@ int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *
 		return 0;
 	director_keep(tables_of(dp), dp->servers.kept);
 	server_routes_end(dp);
-	err = sync_apply(&dp->sync, (struct sync_setup){dp->pin_dir, dp->events, &dp->board}, mesh, error);
+	err = sync_apply(&dp->sync, (struct sync_setup){dp->pin_dir, dp->events, &dp->board, dp->flow_events.ring, dp->hooks.steer},
+			 mesh, error);
+	flow_events_end(dp, mesh);
 	survival_apply(dp, mesh);
 	if (!dp->sync)
 		LB_SET(tables_of(dp)->director->awaits, LB_AWAITS_NOTHING);
@@ -269,6 +271,7 @@ bool servers_work(struct dataplane *dp, bool heard)
 	if (now_ms - s->swept_ms < WORK_MS)
 		return false;
 	s->swept_ms = now_ms;
+	connection_log_work(dp->flow_events.log);
 	s->unusable = count_unusable(t, &s->routes);
 	part = (t->groups + SWEEP_PARTS - 1) / SWEEP_PARTS;
 	if (!xdp_maps_wake_servers(&dp->maps)) {

@@ -234,6 +234,7 @@ int growth_switch(struct dataplane *dp, struct error *error)
 	free(old.filters);
 	if (!err) {
 		sync_follow_tables(dp->sync);
+		connection_log_follow_tables(dp->flow_events.log);
 		sync_hold_imports(dp->sync, false);
 	}
 	return failure(error, err);

@@ -315,7 +315,7 @@ static bool may_lack(const struct xdp_maps *m, enum xdp_map map)
 {
 	if (map == XDP_MAP_DIRECTOR_STATE || map == XDP_MAP_LEASES)
 		return m->mode != XDP_MAPS_WRITE;
-	return map > XDP_MAP_SAMPLES &&
+	return map > XDP_MAP_TASK_STATS &&
 	       (map_rows[map].mapping == MAPPING_NEVER || (map_feature(map) == FOR_NODE && m->mode != XDP_MAPS_WRITE));
 }
 

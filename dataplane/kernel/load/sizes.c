@@ -207,8 +207,6 @@ static uint32_t named_entries(const char *pin_dir, const struct dp_options *o, e
 		return pinned_entries(pin_dir, XDP_MAP_SPILL);
 	case XDP_MAP_INDEX:
 		return LB_INDEX_BUCKETS_DEFAULT;
-	case XDP_MAP_SAMPLES:
-		return o->grows && o->servers ? map_rows[map].entries / 4 : 0;
 	case XDP_MAP_TASK_OUTCOMES:
 		return OUTCOMES_TASK_IDS;
 	case XDP_MAP_SLOTS:

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -16,7 +15,6 @@
 #include "dataplane/ipsec.h"
 #include "dataplane/kernel/load/entries.h"
 #include "dataplane/kernel/load/growth.h"
-#include "dataplane/kernel/load/pins.h"
 #include "dataplane/kernel/overlay/vip_counts.h"
 #include "dataplane/kernel/view/outcomes.h"
 #include "dataplane/machine/probe.h"
@@ -300,63 +298,4 @@ uint32_t dp_view_ticks(const struct dp_view *view, double *seconds)
 	jiffies = probe_jiffies(&hz);
 	*seconds = hz ? 256.0 / hz : 1.0;
 	return (uint32_t)(jiffies >> 8) & LB_FLOW_TICKS_MASK;
-}
-
-struct sampling {
-	int (*each)(void *context, const struct lb_sample *sample);
-	void *context;
-	int result;
-};
-
-static int on_sample(void *context, void *data, size_t size)
-{
-	struct sampling *s = context;
-	struct lb_sample6 whole = {0}; /* for dp_view_sample6 */
-
-	memcpy(&whole, data, size < sizeof(whole) ? size : sizeof(whole));
-	if (size >= sizeof(struct lb_sample) && !s->result)
-		s->result = s->each(s->context, &whole.sample);
-	return s->result ? -ECANCELED : 0;
-}
-
-/* By the pin, because a growth renews the config. */
-static int set_sampling(const struct dp_view *view, uint32_t mask)
-{
-	const int fd = pins_open_map(view->pin_dir, XDP_MAP_CONFIG, NULL);
-	struct lb_config *config = fd < 0 ? MAP_FAILED : mmap(NULL, sizeof(*config), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
-	const int err = config == MAP_FAILED ? -errno : 0;
-
-	if (config != MAP_FAILED) {
-		__atomic_store_n(&config->sample_mask, mask, __ATOMIC_RELEASE);
-		munmap(config, sizeof(*config));
-	}
-	if (fd >= 0)
-		close(fd);
-	return err;
-}
-
-int dp_view_samples(struct dp_view *view, uint32_t one_in,
-		    int (*each)(void *context, const struct lb_sample *sample), void *context,
-		    struct error *error)
-{
-	struct sampling s = {.each = each, .context = context};
-	struct ring_buffer *ring =
-	    ring_buffer__new(view->maps.fd[XDP_MAP_SAMPLES], on_sample, &s, NULL);
-	int err;
-
-	if (!ring)
-		return error_set(error, -errno, "cannot read samples: %s", strerror(errno));
-	/* Bit 0 says "on"; the rest is what a random number is masked with (bpf/sample.h). */
-	err = set_sampling(view, (one_in - 1) << 1 | 1);
-	while (!err && !s.result) {
-		int n = ring_buffer__poll(ring, 200);
-
-		if (n < 0 && n != -EINTR && n != -ECANCELED)
-			err = error_set(error, n, "cannot read samples: %s", strerror(-n));
-		if (n == -EINTR)
-			s.result = 1;
-	}
-	set_sampling(view, 0);
-	ring_buffer__free(ring);
-	return err;
 }

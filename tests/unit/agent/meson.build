@@ -86,9 +86,9 @@ if cmocka_dep.found()
   test('worker_drain', executable('test_worker_drain', 'worker/drain_test.c', dependencies: [worker_dep, unit_deps],
     link_args: '-Wl,--wrap=task_push'))
   # Of tables that stand in for the kernel's.
-  view_wraps = []
+  view_wraps = ['-Wl,--wrap=dp_watch']
   foreach name : ['backend', 'backends', 'close', 'dpdk', 'glance', 'open', 'reach', 'reach_server_flows',
-                  'reasons', 'samples', 'tables', 'task',
+                  'reasons', 'tables', 'task',
       'ticks', 'status', 'hooks', 'ipsec', 'encryption', 'floods', 'server',
       'spilled6', 'task_outcomes', 'server_outcomes', 'vip_counts']
     view_wraps += '-Wl,--wrap=dp_view_' + name

@@ -11,7 +11,7 @@ static void test_config(void **state)
 	struct lb_config config = bed_config();
 
 	(void)state;
-	b->l.config->sample_mask = 7;
+	b->l.config->is_watched = 7;
 	config.addrs_be[1] = bed_vtep(9);
 	config.inner_mtu = 8950;
 	config.table_key = 2;
@@ -21,7 +21,7 @@ static void test_config(void **state)
 	assert_int_equal(b->l.config->table_key % 2, 1);
 	assert_int_equal(b->l.config->index_mask, b->l.index_buckets - 1);
 	assert_int_equal(b->l.config->flow_mask, b->l.flow_buckets - 1);
-	assert_int_equal(b->l.config->sample_mask, 7);
+	assert_int_equal(b->l.config->is_watched, 7);
 	for (int i = 2; i < LB_ADDRS_MAX; i++) /* 0.0.0.0 is not ours */
 		assert_int_equal(b->l.config->addrs_be[i], config.vtep_be);
 	b->l.config->table_key = 0;

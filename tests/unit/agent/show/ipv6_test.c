@@ -7,6 +7,7 @@
  *	vip  [2001:db8::80]:443/tcp
  */
 #include "tests/unit/agent/show/view.h"
+#include "tests/unit/lbtables/packets6.h"
 
 #include <stdlib.h>
 
@@ -214,8 +215,7 @@ static void counters_and_samples(void **state)
 	view.reasons.packets[LB_REASON_ENTRY_REMOTE] = 7;
 	view.reasons6.packets[LB_REASON_ENTRY_REMOTE] = 5;
 	assert_shown("counters", "COUNTER PACKETS OF THESE IPV6\nentry_remote 7 5 ");
-	view.sample6 =
-	    (struct lb_sample6){{.sport_be = BE16(1), .dport_be = BE16(80)}, addr("2001:db8:c::7"), addr("2001:db8::10")};
+	packet6_build(&view.packet, IP6(0xc, 0, 7), IP6(0, 0, 0x10), &(struct packet_spec){.sport = 1, .dport = 80});
 	assert_shown("watch --limit 1", " [2001:db8:c::7]:1 -> [2001:db8::10]:80 ");
 }
 

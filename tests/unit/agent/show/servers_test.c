@@ -210,7 +210,8 @@ static void counters_and_samples(void **state)
 	(void)state;
 	view.reasons.packets[LB_REASON_DROP_SOURCE_PORTS] = 5;
 	assert_shown("counters", "drop_source_ports 5 no source port");
-	view.sample = (struct lb_sample){.hook = LB_SAMPLE_DIRECTOR, .reason = LB_REASON_SERVER_REQUEST, .backend = 2};
+	view.sample = (struct lb_sample){.hook = LB_HOOK_DIRECTOR, .reason = LB_REASON_SERVER_REQUEST, .backend = 2};
+	packet_build(&view.packet, &(struct packet_spec){0});
 	assert_shown("watch --limit 1", " server proto");
 	assert_shown("watch --limit 1", "forwarded to a server (10.0.0.12, nat)\n");
 }

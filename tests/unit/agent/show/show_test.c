@@ -199,18 +199,22 @@ static void what_forwards(void **state)
 static void samples(void **state)
 {
 	(void)state;
-	view.sample = (struct lb_sample){.time_ns = 1500000000,
-					 .saddr_be = BE32(CLIENT),
-					 .daddr_be = BE32(NODE_ADDR(0)),
-					 .sport_be = BE16(40000),
-					 .dport_be = BE16(8000),
-					 .proto = 6,
-					 .length = 54,
-					 .reason = LB_REASON_ENTRY_LOCAL};
-	assert_shown(
-	    "watch --limit 1 --one-in 64",
-	    "1.500000 uplink proto 6 203.0.113.7:40000 -> 192.0.2.10:8000 54 bytes entry_local ");
-	assert_int_equal(view.one_in, 64);
+	view.sample = (struct lb_sample){.time_ns = 1500000000, .reason = LB_REASON_ENTRY_LOCAL};
+	packet_build(&view.packet,
+		     &(struct packet_spec){
+			 .saddr = CLIENT, .daddr = NODE_ADDR(0), .sport = 40000, .dport = 8000, .tcp_flags = TCP_SYN | TCP_ACK});
+	assert_shown("watch --limit 1 --one-in 64",
+		     "1.500000 uplink proto 6 203.0.113.7:40000 -> 192.0.2.10:8000 [S.] 54 bytes entry_local ");
+	assert_int_equal(view.filter.skip_mask, 63);
+	assert_shown("watch --limit 1 --service web --client 203.0.113.0/24 --dropped", "54 bytes entry_local ");
+	assert_true(view.filter.only_tasks && view.filter.has_client && view.filter.only_dropped);
+	assert_refused("watch --service wbe", 2, "--service wbe: this node publishes no such service");
+	assert_refused("watch --server 10.0.0.1", 2, "--server 10.0.0.1: this node has no such server");
+	assert_refused("watch --client 203.0.113.7:40000", 2, "--client needs an address without a port");
+	assert_refused("watch --client 203.0.113.7/33", 2, "the prefix needs a length from 0 to 32");
+	assert_refused("watch -w /nowhere/a.pcapng", 1, "cannot write /nowhere/a.pcapng");
+	assert_refused("watch -w /dev/full", 1, "cannot write /dev/full: No space");
+	assert_refused("flows --client 203.0.113.7", 2, "are options of watch, not of flows");
 	view.sample.hook = 1;
 	assert_shown("watch --limit 2", "54 bytes entry_local ");
 	assert_shown("watch --limit 1", "1.500000 task proto");

@@ -196,18 +196,17 @@ uint32_t __wrap_dp_view_ticks(const struct dp_view *at, double *seconds)
 	return 1000;
 }
 
-int __wrap_dp_view_samples(struct dp_view *at, uint32_t one_in,
-			   int (*each)(void *context, const struct lb_sample *sample),
-			   void *context, struct error *error);
-int __wrap_dp_view_samples(struct dp_view *at, uint32_t one_in,
-			   int (*each)(void *context, const struct lb_sample *sample),
-			   void *context, struct error *error)
+int __wrap_dp_watch(const char *pin_dir, struct dp_watcher *watcher, struct error *error);
+int __wrap_dp_watch(const char *pin_dir, struct dp_watcher *watcher, struct error *error)
 {
-	(void)at;
-	view.one_in = one_in;
+	const uint8_t *ip = packet_at(&view.packet, LB_ETH_LEN);
+
+	(void)pin_dir;
+	view.filter = watcher->filter;
 	if (view.unread)
 		return error_set(error, view.unread, "no samples");
-	while (!each(context, &view.sample))
+	view.sample.length = (uint32_t)view.packet.length - LB_ETH_LEN;
+	while (watcher->pause(watcher->context) && watcher->each(watcher->context, &view.sample, ip, view.sample.length))
 		;
 	return 0;
 }

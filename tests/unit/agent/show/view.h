@@ -8,6 +8,7 @@
  *	web  8000/tcp -> 80    slots: task 1 here twice, of host1 once, of host2 once; one more is gone
  *	one  9000/udp -> 53    task 1 of host1
  */
+#include "dataplane/watch.h"
 #include "tests/unit/lbtables/nodes.h"
 
 #include <setjmp.h>
@@ -44,12 +45,10 @@ struct view_bed {
 	struct lb_ipsec ipsec;
 	bool has_dpdk;
 	struct dp_dpdk dpdk;
-	union {
-		struct lb_sample sample;
-		struct lb_sample6 sample6;
-	};
+	struct lb_sample sample; /* a watch gets it again and again, with this packet */
+	struct packet packet;
 	struct lb_floods *(*floods)(void); /* NULL: the data plane has none */
-	uint32_t one_in; /* asked for */
+	struct lb_watch_filter filter;     /* asked for */
 	uint32_t opened, closed;
 };
 extern struct view_bed view;

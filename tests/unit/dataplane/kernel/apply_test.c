@@ -22,7 +22,7 @@ static void test_config(void **state)
 		assert_int_equal(c->addrs_be[i], BE32(VTEP(0)));
 	assert_memory_equal(c->key, key, sizeof(key));
 	assert_int_equal(c->uplink_ifindex, 2);
-	assert_int_equal(c->sample_mask, 0);
+	assert_int_equal(c->is_watched, 0);
 }
 
 /* In ticks of 256 jiffies: TIME-WAIT's minute, five SYN retransmissions, and UDP's three

@@ -20,6 +20,7 @@
 #include "dataplane/machine/probe.h"
 #include "dataplane/machine/rtnl.h"
 #include "dataplane/sync/pinned.h"
+#include "dataplane/watch.h"
 
 struct recorded recorded;
 
@@ -868,6 +869,32 @@ void dp_survival_write(const char *pin_dir, const struct dp_survival *survival)
 	(void)pin_dir, (void)survival;
 }
 void sync_unpin(const char *pin_dir)
+{
+	(void)pin_dir;
+}
+int flow_events_open(struct dataplane *dp, struct error *error)
+{
+	(void)dp, (void)error;
+	return 0;
+}
+int flow_events_set_for_caller(struct dataplane *dp, bool is_wanted, struct lb_events **ring)
+{
+	(void)dp, (void)is_wanted, (void)ring;
+	return -ENODATA;
+}
+void flow_events_close(struct flow_events *events)
+{
+	(void)events;
+}
+void flow_events_unpin(const char *pin_dir)
+{
+	(void)pin_dir;
+}
+void dp_watches_collect(const char *pin_dir, int watches)
+{
+	(void)pin_dir, (void)watches;
+}
+void dp_watches_unpin_samples(const char *pin_dir)
 {
 	(void)pin_dir;
 }

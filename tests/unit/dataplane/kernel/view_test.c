@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-/* What a look from outside shows: view.c, maps.c, probe.c, sample.h. */
+/* What a look from outside shows: view.c, maps.c, probe.c, watch.c. */
+#include "dataplane/watch.h"
 #include "lbtables/mesh/lb_backend.h"
 #include "tests/unit/dataplane/kernel/driver_node.h"
 
@@ -79,7 +80,7 @@ static void test_first_release(void **state)
 	assert_int_not_equal(dp_view_tables(view)->ports[WEB].ring, 0);
 	assert_int_equal(dp_view_reasons(view, &reasons, NULL), 0);
 	dp_view_close(view);
-	wire_shell("rm " DP_PIN_DIR "/maps/fl_samples");
+	wire_shell("rm " DP_PIN_DIR "/maps/fl_task_stats");
 	assert_int_equal(dp_view_open(NULL, "/nowhere", &view, &error), -ENOENT);
 }
 
@@ -158,15 +159,32 @@ static void test_view_of_dpdk(void **state)
 	rmdir(folder);
 }
 
-/* Of the hook that *context names: the last frame of the sender before may still be on its way. */
-static int take_sample(void *context, const struct lb_sample *sample)
-{
-	struct lb_sample *wanted = context;
+struct taken {
+	struct lb_sample sample;
+	uint8_t ip[LB_IP_MIN + LB_TCP_MIN];
+	int count;
+};
 
-	if (sample->hook != wanted->hook)
-		return 0;
-	*wanted = *sample;
-	return 1;
+static volatile sig_atomic_t is_interrupted;
+
+static bool goes_on(void *context)
+{
+	(void)context;
+	return !is_interrupted;
+}
+
+/* Of the hook that *context names: the last frame of the sender before may still be on its way. */
+static bool take_sample(void *context, const struct lb_sample *sample, const uint8_t *packet, size_t size)
+{
+	struct taken *taken = context;
+
+	if (sample->hook != taken->sample.hook)
+		return true;
+	assert_int_equal(size, sample->length);
+	taken->sample = *sample;
+	memcpy(taken->ip, packet, sizeof(taken->ip));
+	taken->count++;
+	return false;
 }
 
 /* What `fairlead watch` shows, of a frame from a client and of the task's answer. */
@@ -174,7 +192,8 @@ static void test_samples(void **state)
 {
 	struct packet_spec s = {
 	    .saddr = CLIENT, .daddr = NODE_ADDR(0), .sport = 40000, .dport = WEB, .payload = 100};
-	struct lb_sample sample;
+	struct taken taken;
+	struct dp_watcher watcher = {.each = take_sample, .pause = goes_on, .context = &taken};
 	struct dp_view *view;
 	struct packet p;
 	pid_t sender;
@@ -200,41 +219,30 @@ static void test_samples(void **state)
 			}
 			_exit(0);
 		}
-		sample.hook = (uint8_t)from_task;
+		taken.sample.hook = (uint8_t)from_task;
 		assert_int_equal(dp_view_open(NULL, "/nowhere", &view, &error), 0);
-		assert_int_equal(dp_view_samples(view, 1, take_sample, &sample, &error), 0);
-		assert_int_equal(dp_view_tables(view)->config->sample_mask, 0); /* off again */
+		assert_int_equal(dp_watch(NULL, &watcher, &error), 0);
+		assert_int_equal(dp_view_tables(view)->config->is_watched, 0); /* off again */
 		dp_view_close(view);
 		kill(sender, SIGKILL);
 		waitpid(sender, NULL, 0);
 		/* As the frame came, or as the decision has rewritten it. */
-		assert_int_equal(sample.length, 154);
-		assert_int_equal(sample.proto, PROTO_TCP);
-		assert_int_equal(sample.hook, from_task);
-		assert_int_equal(sample.verdict, from_task ? LB_REPLY : LB_DELIVER);
-		assert_int_equal(sample.reason,
-				 from_task ? LB_REASON_REPLY_DIRECT : LB_REASON_ENTRY_LOCAL);
-		assert_int_equal(from_task ? sample.daddr_be : sample.saddr_be, BE32(CLIENT));
-		assert_int_equal(from_task ? sample.dport_be : sample.sport_be, htons(40000));
-		assert_int_equal(from_task ? sample.saddr_be : sample.daddr_be,
-				 BE32(from_task ? NODE_ADDR(0) : TASK_ADDR(0, 1)));
-		assert_int_equal(from_task ? sample.sport_be : sample.dport_be,
-				 htons(from_task ? WEB : 80));
-		assert_true(sample.time_ns > 0);
+		assert_int_equal(taken.sample.length, 140);
+		assert_int_equal(taken.ip[LB_IP_PROTO], PROTO_TCP);
+		assert_int_equal(taken.sample.reason, from_task ? LB_REASON_REPLY_DIRECT : LB_REASON_ENTRY_LOCAL);
+		assert_int_equal(get32(taken.ip + LB_IP_SADDR), from_task ? NODE_ADDR(0) : CLIENT);
+		assert_int_equal(get32(taken.ip + LB_IP_DADDR), from_task ? CLIENT : TASK_ADDR(0, 1));
+		assert_int_equal(get16(taken.ip + LB_IP_MIN + LB_L4_SPORT), from_task ? WEB : 40000);
+		assert_int_equal(get16(taken.ip + LB_IP_MIN + LB_L4_DPORT), from_task ? 40000 : 80);
+		assert_true(taken.sample.time_ns > 0);
 	}
 	wire_forget();
-}
-
-static int count_sample(void *count, const struct lb_sample *sample)
-{
-	(void)sample;
-	++*(int *)count;
-	return 0;
 }
 
 static void interrupted(int number)
 {
 	(void)number;
+	is_interrupted = 1;
 }
 
 /* A busy node is watched by a few of its packets: here one in a thousand million. */
@@ -245,7 +253,8 @@ static void test_few_are_sampled(void **state)
 	const pid_t watcher = getpid();
 	struct dp_view *view;
 	struct packet p;
-	int count = 0;
+	struct taken taken = {0};
+	struct dp_watcher few = {.filter.skip_mask = (1 << 30) - 1, .each = take_sample, .pause = goes_on, .context = &taken};
 	pid_t sender;
 
 	(void)state;
@@ -256,7 +265,7 @@ static void test_few_are_sampled(void **state)
 	signal(SIGUSR1, interrupted);
 	sender = fork();
 	if (!sender) {
-		while (!dp_view_tables(view)->config->sample_mask)
+		while (!dp_view_tables(view)->config->is_watched)
 			usleep(1000);
 		for (int i = 0; i < 20; i++)
 			wire_send(OUTSIDE, &p, NULL);
@@ -264,11 +273,12 @@ static void test_few_are_sampled(void **state)
 			;
 		_exit(0);
 	}
-	assert_int_equal(dp_view_samples(view, 1 << 30, count_sample, &count, &error), 0);
+	assert_int_equal(dp_watch(NULL, &few, &error), 0);
 	kill(sender, SIGKILL);
 	waitpid(sender, NULL, 0);
 	dp_view_close(view);
-	assert_int_equal(count, 0);
+	assert_int_equal(taken.count, 0);
+	is_interrupted = 0;
 	wire_forget();
 }
 

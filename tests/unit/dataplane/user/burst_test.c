@@ -317,6 +317,43 @@ static void test_flows_move_to_another_handle(void **state)
 		assert_memory_equal(send_segment(CLIENT + n, 80, TCP_ACK).data + 26, translated[n], sizeof(*translated));
 }
 
+static void test_flow_events_reach_the_caller(void **state)
+{
+	struct fairlead_flow_event events[4] = {{.size = sizeof(events[0])}};
+	uint8_t translated[12];
+
+	FAILS(fairlead_flow_events_set(lb, 1), ENODATA, "commit");
+	WORKS(edge_route(lb, "0.0.0.0/0", packet_mac_router));
+	publish("web", 80, "scheduler=wlc", (struct fairlead_backend)SERVER("10.2.0.1"));
+	FAILS(fairlead_flow_events_take(lb, events, 4), ENODATA, "fairlead_flow_events_set");
+	WORKS(fairlead_flow_events_set(lb, 1));
+	memcpy(translated, send_segment(CLIENT, 80, TCP_SYN).data + 26, sizeof(translated));
+	assert_int_equal(fairlead_flow_events_take(lb, events, 4), 1);
+	assert_int_equal(events[0].type, FAIRLEAD_FLOW_OPENED);
+	assert_string_equal(events[0].service, "web");
+	assert_int_equal(get32(events[0].client.bytes), CLIENT);
+	assert_memory_equal(events[0].source.bytes, translated, 4);
+	assert_memory_equal(events[0].server.bytes, translated + 4, 4);
+	assert_int_equal(events[0].source_port, get16(translated + 8));
+	assert_int_equal(fairlead_flow_events_take(lb, events, 4), 0);
+
+	for (uint32_t n = 0; n < 70000; n++) {
+		send_segment(CLIENT + 1, 80, n % 2 ? TCP_RST : TCP_SYN);
+		if (n % 32 == 0)
+			WORKS(fairlead_work(lb));
+	}
+	events[1].size = sizeof(events[1]);
+	assert_int_equal(fairlead_flow_events_take(lb, events + 1, 1), 1);
+	assert_true(events[1].missed > 0);
+
+	close_edge(state);
+	open_edge(state);
+	WORKS(edge_route(lb, "0.0.0.0/0", packet_mac_router));
+	publish("web", 80, "scheduler=wlc", (struct fairlead_backend)SERVER("10.2.0.1"));
+	assert_int_equal(fairlead_flows_import(lb, &events[0].flow, 1, 0), 1);
+	assert_memory_equal(send_segment(CLIENT, 80, TCP_ACK).data + 26, translated, sizeof(translated));
+}
+
 static int open_edge(void **state)
 {
 	(void)state;
@@ -340,6 +377,7 @@ int main(void)
 					   EDGE_TEST(test_next_hops),
 					   EDGE_TEST(test_access_rate_and_headroom),
 					   EDGE_TEST(test_split),
+					   EDGE_TEST(test_flow_events_reach_the_caller),
 					   EDGE_TEST(test_flows_move_to_another_handle),
 					   EDGE_TEST(test_flow_table_grows),
 					   EDGE_TEST(test_counters_follow_backends),

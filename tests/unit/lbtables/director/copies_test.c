@@ -166,20 +166,22 @@ static void a_closed_copy_does_not_take_the_next_connection_from_its_port(void *
 
 static void only_a_handover_copies_the_queries_that_await_their_reply(void **state)
 {
-	struct outcome answered, query;
+	struct outcome answered, stale, query;
 
 	(void)state;
 	service.options.flags = LB_POOL_ONE_REPLY;
 	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
 	answered = bed_request(bed, client(0), 0);
 	bed_reply(bed, &answered, 0);
-	query = bed_request(bed, client(1), 0);
+	stale = bed_request(bed, client(2), 0);
 	peers_pass(&all, SETTLE_MS);
 	assert_int_equal(bed_audit(all.at[B].bed), 0);
+	query = bed_request(bed, client(1), 0);
 	copies_scan(&all.at[A].copies, COPIES_HANDOVER);
 	settle_and_use(B);
 	assert_int_equal(bed_reply(bed, &query, 0).action, LB_DIRECT_TO_CLIENT);
 	assert_int_equal(bed_reply(bed, &answered, 0).action, LB_DIRECT_SKIP);
+	assert_int_equal(bed_reply(bed, &stale, 0).action, LB_DIRECT_DROP); /* another client may have had its port by now */
 }
 
 static void a_full_table_keeps_its_own_connections(void **state)
@@ -209,7 +211,7 @@ static void a_flood_does_not_delay_real_connections(void **state)
 	for (uint32_t n = 0; n < REAL; n++)
 		establish(client(n));
 	copies_scan(&all.at[A].copies, COPIES_LAST);
-	assert_int_equal(all.at[A].sent, REAL + 50000 + 10000);
+	assert_int_equal(all.at[A].sent, REAL + 50000 + 50000);
 	all.at[A].scan_ms = all.now_ms + SETTLE_MS + PEERS_STEP_MS;
 	settle_and_use(B);
 	for (uint32_t n = 0; n < REAL; n++)

@@ -53,6 +53,21 @@ static void a_standby_relays_the_clients_packets(void **state)
 	assert_int_equal(bed_request(bed, client(3), TCP_SYN).action, LB_DIRECT_TO_SERVER);
 }
 
+static void a_server_of_a_lost_connection_gets_a_reset(void **state)
+{
+	const struct tuple to_source = {BED_SERVER(2), BED_VIP, BED_TARGET, 40000};
+	const struct tuple from_stranger = {BED_CLIENT(1), BED_VIP, BED_TARGET, 40000};
+
+	(void)state;
+	start(BALANCING_RR, LB_FORWARD_FULLNAT, 64, 64);
+	establish(client(0));
+	assert_int_equal(bed_request(bed, to_source, TCP_ACK).reason, LB_REASON_AWAITS_COPY);
+	peers_pass(&all, 2 * SETTLE_MS);
+	assert_int_equal(bed_request(bed, to_source, TCP_ACK).action, LB_DIRECT_RESET);
+	assert_int_equal(bed_request(bed, to_source, TCP_RST).action, LB_DIRECT_SKIP);
+	assert_int_equal(bed_request(bed, from_stranger, TCP_ACK).action, LB_DIRECT_SKIP);
+}
+
 static void a_standby_relays_the_replies_that_it_does_not_know(void **state)
 {
 	const struct tuple to_source = {BED_SERVER(2), BED_VIP, BED_TARGET, 40000};
@@ -67,7 +82,7 @@ static void a_standby_relays_the_replies_that_it_does_not_know(void **state)
 	director = bed->tables.director.director;
 	establish(client(0));
 	director_filter_machine(&bed->tables.director, &own, 1);
-	assert_int_equal(bed_request(bed, to_source, TCP_ACK).action, LB_DIRECT_SKIP);
+	assert_int_equal(bed_request(bed, to_source, TCP_ACK).reason, LB_REASON_AWAITS_COPY);
 	director->defers = LB_DEFERS_TO_HOLDER;
 	assert_int_equal(bed_request(bed, to_source, TCP_ACK).action, LB_DIRECT_RELAY);
 	assert_int_equal(bed_request(bed, to_node, TCP_ACK).action, LB_DIRECT_SKIP);
@@ -290,6 +305,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    PAIR(an_unknown_reply_stays_from_the_kernel_just_after_a_takeover),
 	    PAIR(a_standby_relays_the_clients_packets),
+	    PAIR(a_server_of_a_lost_connection_gets_a_reset),
 	    PAIR(a_standby_relays_the_replies_that_it_does_not_know),
 	    PAIR(a_standby_relays_a_known_reply_to_a_source_that_has_moved),
 	    PAIR(a_standby_translates_a_reply_to_its_own_address),

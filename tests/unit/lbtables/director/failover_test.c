@@ -76,6 +76,8 @@ static void configure(uint32_t node, uint32_t number)
 static void boot(uint32_t node)
 {
 	peers_boot(&all, node, GROUPS);
+	if (below(2)) /* else it is as if its ring were always full */
+		peers_follow_events(&all, node);
 	all.at[node].bed->tables.director.director->shared_count = PORTS;
 	for (uint32_t service = 0; service < SERVICES; service++)
 		configure(node, service);

@@ -3,7 +3,7 @@ director_bed_dep = declare_dependency(dependencies: lbtables_dep,
     dependencies: lbtables_dep))
 # nightly/run tries new seeds.
 foreach name : ['abandoned', 'copies', 'defer', 'direct', 'ends', 'failover', 'families', 'handover', 'history',
-  'loans_history', 'leases', 'outcome', 'pool', 'proxy', 'race', 'retry', 'shares', 'silent_copies', 'site', 'sources', 'stale_copies', 'writer']
+  'loans_history', 'leases', 'outcome', 'pool', 'proof_history', 'proxy', 'race', 'retry', 'shares', 'silent_copies', 'site', 'sources', 'stale_copies', 'writer']
   test('director_' + name, executable('test_director_' + name, name + '_test.c',
     dependencies: [director_bed_dep, unit_deps]), env: tsan ? ['FL_STEPS=20000'] : [],
     timeout: 300)

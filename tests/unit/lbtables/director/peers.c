@@ -62,6 +62,17 @@ void peers_boot(struct peers *all, uint32_t node, uint32_t groups)
 	p->copies.notes->id = all->seed;
 }
 
+void peers_follow_events(struct peers *all, uint32_t node)
+{
+	struct lb_director_tables *t = &all->at[node].bed->tables.director;
+
+	if (!t->events)
+		t->events = calloc(1, sizeof(*t->events));
+	BED_CHECK(t->events);
+	events_set_wanted(t->events, LB_EVENTS_FOR_COPIES, true);
+	all->at[node].events = event_reader_at_head(t->events);
+}
+
 static void stop_daemon(struct peers *all, uint32_t node)
 {
 	for (uint32_t other = 0; other < PEERS_MAX; other++) {
@@ -77,6 +88,8 @@ void peers_power_off(struct peers *all, uint32_t node)
 		return;
 	stop_daemon(all, node);
 	free(all->at[node].copies.notes);
+	free(all->at[node].events.ring);
+	all->at[node].events.ring = NULL;
 	bed_audit(all->at[node].bed);
 	bed_close(all->at[node].bed);
 	all->at[node].bed = NULL;
@@ -94,7 +107,7 @@ void peers_grow(struct peers *all, uint32_t node)
 	struct lb_director_tables *t = &p->bed->tables.director, old = *t;
 	struct copy_notes *notes = p->copies.notes;
 
-	*t = (struct lb_director_tables){.groups = 2 * old.groups, .cell_count = old.cell_count};
+	*t = (struct lb_director_tables){.groups = 2 * old.groups, .cell_count = old.cell_count, .events = old.events};
 	BED_CHECK(!lb_director_tables_alloc(t) && !lb_director_tables_alloc6(t));
 	*t->director = *old.director;
 	*t->state = *old.state;
@@ -171,11 +184,21 @@ static void deliver(struct peers *all, uint32_t from, uint32_t to)
 		link->first = link->count = 0;
 }
 
+static void take_events(struct peer *p)
+{
+	struct flow_event events[16];
+	uint32_t count;
+
+	while (p->events.ring && (count = event_reader_take(&p->events, events, 16, p->copies.now_ns)))
+		copies_take_events(&p->copies, events, count);
+}
+
 static void work(struct peers *all, uint32_t node)
 {
 	struct peer *p = &all->at[node];
 	const bool scans = all->now_ms >= p->scan_ms;
 
+	take_events(p);
 	if (scans) {
 		p->scan_ms = all->now_ms + PEERS_SCAN_MS - bed_below(&all->seed, 1000);
 		if (!bed_below(&all->seed, 4))

@@ -25,6 +25,7 @@ struct peer {
 	struct bed *bed; /* NULL: it is off */
 	struct peers *all;
 	struct copies copies;
+	struct event_reader events; /* without a ring: only scans find the flows */
 	struct link to[PEERS_MAX];
 	uint64_t scan_ms, sent, dropped;
 };
@@ -37,6 +38,8 @@ struct peers {
 };
 
 void peers_boot(struct peers *all, uint32_t node, uint32_t groups);
+/* From now on its copies follow its events too. */
+void peers_follow_events(struct peers *all, uint32_t node);
 void peers_power_off(struct peers *all, uint32_t node);
 /* It keeps its tables and notes, and loses its connections. */
 void peers_restart_daemon(struct peers *all, uint32_t node);

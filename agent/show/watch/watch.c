@@ -1,0 +1,185 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/show/watch/watch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "agent/show/watch/filter.h"
+#include "agent/show/watch/pcapng.h"
+#include "dataplane/clock.h"
+#include "dataplane/watch.h"
+#include "lbtables/director/ends.h"
+#include "lbtables/lb_reason_text.h"
+
+enum { VERDICT_SIZE = 256 };
+
+struct watching {
+	const struct show *show;
+	const struct watch_options *options;
+	struct watch_filter filter;
+	FILE *out;
+	uint64_t unix_shift_ns; /* from the data plane's clock */
+	uint64_t seen;
+	bool has_begun;
+	int write_error;
+};
+
+static volatile sig_atomic_t is_stopped;
+
+static void on_interrupt(int number)
+{
+	(void)number;
+	is_stopped = 1;
+}
+
+/* What the reason means, and the server if the packet has one. */
+static void explain(const struct show *s, const struct lb_sample *sample, char *text, size_t size)
+{
+	const struct lb_server *servers = s->tables->director.servers;
+	const struct lb_server *server;
+
+	if (sample->hook != LB_HOOK_DIRECTOR || !servers || !sample->backend || sample->backend >= LB_SERVERS_MAX) {
+		snprintf(text, size, "%s", lb_reason_help(sample->reason));
+		return;
+	}
+	server = &servers[sample->backend];
+	snprintf(text, size, "%s (%s, %s)", lb_reason_help(sample->reason),
+		 ip_address_text(ip_address_of6(director_server_address(server))).text, director_forward_name(server->forward));
+}
+
+static const char *place_of(const struct lb_sample *sample)
+{
+	if (sample->leaves)
+		return "sent";
+	if (sample->hook == LB_HOOK_DIRECTOR)
+		return "server";
+	return sample->hook == LB_HOOK_TASK ? "task" : "uplink";
+}
+
+static void print_line(const struct watching *w, const struct lb_sample *sample, const struct watched_packet *packet)
+{
+	char verdict[VERDICT_SIZE];
+
+	explain(w->show, sample, verdict, sizeof(verdict));
+	fprintf(w->out, "%12.6f %-6s proto %-3u %-21s -> %-21s %-5s %5u bytes  %-20s %s\n", (double)sample->time_ns / 1e9,
+		place_of(sample), packet->protocol, ip_endpoint_text(packet->from, packet->from_port).text,
+		ip_endpoint_text(packet->to, packet->to_port).text, packet->tcp_flags, LB_ETH_LEN + sample->length,
+		lb_reason_name(sample->reason), verdict);
+}
+
+static void write_packet(const struct watching *w, const struct lb_sample *sample, const uint8_t *bytes, size_t size)
+{
+	char comment[VERDICT_SIZE];
+	const int used = snprintf(comment, sizeof(comment), "%s: ", lb_reason_name(sample->reason));
+
+	explain(w->show, sample, comment + used, sizeof(comment) - (size_t)used);
+	pcapng_write(w->out, &(struct pcapng_packet){.unix_ns = sample->time_ns + w->unix_shift_ns,
+						     .bytes = bytes,
+						     .size = (uint32_t)size,
+						     .length = sample->length,
+						     .is_outbound = sample->leaves,
+						     .comment = comment});
+}
+
+static bool is_writing(struct watching *w)
+{
+	if (ferror(w->out) && !w->write_error)
+		w->write_error = errno ?: EIO;
+	return !w->write_error;
+}
+
+static bool take_packet(void *context, const struct lb_sample *sample, const uint8_t *bytes, size_t size)
+{
+	struct watching *w = context;
+	const struct watched_packet packet = watched_packet_parse(bytes, size, ntohs(w->show->tables->config->vxlan_port_be));
+
+	if (!watch_filter_wants(&w->filter, &packet))
+		return true;
+	if (w->options->file)
+		write_packet(w, sample, bytes, size);
+	else
+		print_line(w, sample, &packet);
+	w->seen++;
+	return is_writing(w) && w->seen != w->show->limit;
+}
+
+/* A script can wait for the file's first bytes: every packet after them is in it. */
+static bool take_pause(void *context)
+{
+	struct watching *w = context;
+
+	if (!w->has_begun && w->options->file)
+		pcapng_begin(w->out, "fairlead");
+	w->has_begun = true;
+	w->unix_shift_ns = dp_clock_ns(CLOCK_REALTIME) - dp_clock_ns(CLOCK_MONOTONIC);
+	fflush(w->out);
+	return is_writing(w) && !is_stopped;
+}
+
+/* Only its owner may read the file, because it has the clients' data. */
+static int open_output(const char *file, FILE **out, struct error *error)
+{
+	int fd;
+
+	*out = stdout;
+	if (!file)
+		return 0;
+	if (!strcmp(file, "-")) {
+		if (isatty(STDOUT_FILENO))
+			return error_set(error, -EINVAL, "-w - writes binary data; pipe it into `tcpdump -r -`, or name a file");
+		return 0;
+	}
+	fd = open(file, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	*out = fd < 0 ? NULL : fdopen(fd, "w");
+	return *out ? 0 : error_set(error, -errno, "cannot write %.200s: %s", file, strerror(errno));
+}
+
+static void tell_of_gaps(const struct dp_watcher *watcher)
+{
+	if (watcher->lost)
+		fprintf(stderr,
+			"fairlead: %" PRIu64 " packets came too fast and are missing; narrow the filters, or use --one-in\n",
+			watcher->lost);
+	if (watcher->lapses)
+		fputs("fairlead: packets may be missing, because this command or its reader stood still for seconds\n", stderr);
+}
+
+static int watch(struct watching *w, struct error *error)
+{
+	struct dp_watcher watcher = {.filter = w->filter.in_kernel, .each = take_packet, .pause = take_pause, .context = w};
+	const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)(SA_RESTART | SA_RESETHAND)};
+	int err;
+
+	sigaction(SIGINT, &action, NULL);
+	sigaction(SIGTERM, &action, NULL);
+	sigaction(SIGHUP, &action, NULL);
+	signal(SIGPIPE, SIG_IGN);
+	err = dp_watch(w->show->pin_dir, &watcher, error);
+	fflush(w->out);
+	tell_of_gaps(&watcher);
+	if (err || is_writing(w) || w->write_error == EPIPE) /* the reader has had enough */
+		return err;
+	return error_set(error, -w->write_error, "cannot write %.200s: %s", w->options->file ?: "the lines",
+			 strerror(w->write_error));
+}
+
+int show_watch(const struct show *s, const struct watch_options *options)
+{
+	struct watching w = {.show = s, .options = options};
+	struct error error = {0};
+	int err = watch_filter_make(s, options, &w.filter, &error);
+
+	if (!err)
+		err = open_output(options->file, &w.out, &error);
+	if (!err)
+		err = watch(&w, &error);
+	if (w.out && w.out != stdout)
+		fclose(w.out);
+	if (!err)
+		return 0;
+	fprintf(stderr, "fairlead: %s\n", error.message);
+	return err == -EINVAL ? 2 : 1;
+}

@@ -1,0 +1,127 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "dataplane/sync/probes.h"
+
+#include "lbtables/director/entries.h"
+#include "lbtables/director/lb_said.h"
+
+enum {
+	SLICE_MS = 2,
+	PROBES_A_SLICE = 100,
+	ENTRIES_A_SLICE = 1 << 16,
+	FIRST_PASS_WITH_SYN = 2,
+};
+
+/* The last two meet the end of a TIME-WAIT, and of a firewall's memory of one. */
+static const uint32_t pass_begins_ms[] = {0, 1000, 4000, 10000, 20000, 70000, 130000};
+enum { PASSES = sizeof(pass_begins_ms) / sizeof(pass_begins_ms[0]) };
+
+void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms)
+{
+	probes->began_ms = now_ms;
+	probes->pass = probes->next = 0;
+}
+
+/* A server's conntrack drops an ACK with wrong numbers, but lets a SYN pass. */
+static void probe_server(struct sync_probes *probes, const struct copies *c, const struct entry *client, bool sends_syn)
+{
+	const struct lb_server *server = &c->tables->director.servers[lb_conn_server(client->conn.word)];
+	struct inject_packet packet = {.from = {director_ends_of(c->tables, &client->conn, &client->whole).source},
+				       .to = {director_server_address(server)},
+				       .from_port = ntohs((uint16_t)client->conn.to_ports),
+				       .to_port = ntohs((uint16_t)(client->conn.to_ports >> 16)),
+				       .tcp_flags = sends_syn ? LB_TCP_SYN : LB_TCP_ACK,
+				       .sequence = LB_PROOF_PROBE_NUMBER};
+
+	(void)inject_send_by(&probes->sockets, &packet);
+}
+
+/* A client's NAT router would answer such an ACK by a reset of its own. */
+static void probe_client(struct sync_probes *probes, const struct copies *c, const struct entry *client)
+{
+	const struct director_ends ends = director_ends_of(c->tables, &client->conn, &client->whole);
+	const struct inject_packet packet = {.from = {ends.frontend},
+					     .to = {ends.client},
+					     .from_port = ntohs((uint16_t)(client->conn.ports >> 16)),
+					     .to_port = ntohs((uint16_t)client->conn.ports),
+					     .tcp_flags = LB_TCP_SYN | LB_TCP_ACK};
+
+	(void)inject_send_by(&probes->sockets, &packet);
+}
+
+static bool probe_unproven(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources, uint32_t index)
+{
+	struct entry reply, client;
+
+	if (!entry_read(&c->tables->director, index, &reply))
+		return false;
+	client = entry_opposite(&reply);
+	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
+		return false;
+	probe_server(probes, c, &client, probes->pass >= FIRST_PASS_WITH_SYN && probes->pass % 2 == 0);
+	return true;
+}
+
+static bool probe_orphan(struct sync_probes *probes, const struct copies *c, uint64_t lost_origins, uint32_t index)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	struct entry client;
+
+	if (!(lost_origins >> copies_origin_at(c, index) & 1) || !entry_read(env.tables, index, &client))
+		return false;
+	if (lb_conn_is_elsewhere(&env, client.conn.word))
+		return false;
+	if (client.conn.word & LB_CONN_ONE_WAY)
+		probe_client(probes, c, &client);
+	else if (!lb_conn_hides_client(&client.conn))
+		probe_server(probes, c, &client, false);
+	else
+		return false;
+	return true;
+}
+
+/* True: the pass has ended. */
+static bool send_slice(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources,
+		       uint64_t lost_origins)
+{
+	const struct lb_director_tables *t = &c->tables->director;
+	const uint32_t end = probes->next + ENTRIES_A_SLICE;
+
+	for (uint32_t sent = 0; probes->next < c->entries && probes->next < end && sent < PROBES_A_SLICE; probes->next++) {
+		const uint32_t index = probes->next;
+		const uint64_t word = lb_read_once(&t->tags[index / LB_CONN_WAYS]) ? lb_read_once(&t->conns[index].word) : 0;
+
+		if ((word & (LB_CONN_LIVE | LB_CONN_UDP | LB_CONN_BINDING)) != LB_CONN_LIVE || !lb_conn_is_open(word))
+			continue;
+		if (word & LB_CONN_REPLY)
+			sent += (word & LB_CONN_UNPROVEN) && probe_unproven(probes, c, sources, index);
+		else
+			sent += lost_origins && probe_orphan(probes, c, lost_origins, index);
+	}
+	return probes->next >= c->entries;
+}
+
+uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources,
+			  uint64_t lost_origins)
+{
+	const uint64_t now_ms = c->now_ns / 1000000;
+
+	if (!probes->began_ms)
+		return UINT64_MAX;
+	if (now_ms < probes->began_ms + pass_begins_ms[probes->pass])
+		return probes->began_ms + pass_begins_ms[probes->pass];
+	if (now_ms < probes->slice_ms + SLICE_MS)
+		return probes->slice_ms + SLICE_MS;
+	probes->slice_ms = now_ms;
+	if (!send_slice(probes, c, sources, lost_origins))
+		return now_ms + SLICE_MS;
+	inject_close(&probes->sockets);
+	probes->next = 0;
+	if (++probes->pass == PASSES)
+		probes->began_ms = 0;
+	return now_ms;
+}
+
+void sync_probes_close(struct sync_probes *probes)
+{
+	inject_close(&probes->sockets);
+}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: BSD-2-Clause */
+#ifndef FL_DATAPLANE_SYNC_PROBES_H
+#define FL_DATAPLANE_SYNC_PROBES_H
+/*
+ * Probes the connections that the node has inherited. Their closes may have died with the former holder, and nothing else would end
+ * such a flow before its timeout. A probe has wrong numbers, so an end answers with its own, or by a reset if it has no connection.
+ * The data plane does the rest.
+ *
+ *   the flow                                  is probed at   until
+ *   is unproven, and the node has its source  its server     it is proven (lbtables/director/lb_proof.h)
+ *   is nat, and its origin is lost            its server     any packet passes
+ *   is one-way, and its origin is lost        its client     the same
+ *
+ * The first also saves a server's next data from being withheld.
+ */
+#include "dataplane/machine/inject.h"
+#include "dataplane/sync/sources.h"
+
+/* Zeros at first. */
+struct sync_probes {
+	uint64_t began_ms; /* 0: none is due */
+	uint64_t slice_ms;
+	uint32_t pass, next; /* over the flow table */
+	struct inject_sockets sockets;
+};
+
+/* The node has got a source, or lost a peer. */
+void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms);
+/* Sends a few. lost_origins: a bit for each. Returns when it is due again; UINT64_MAX: never. */
+uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *copies, const struct sync_sources *sources,
+			  uint64_t lost_origins);
+void sync_probes_close(struct sync_probes *probes);
+#endif

@@ -1,0 +1,126 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/*
+ * The daemon's part of lbtables/director/lb_proof.h. Behind ECMP one node may get a flow's replies, and another its requests:
+ *
+ *   the source's holder                             another node
+ *   withholds the server's data  COPY_PROOF_WANTED  -->  notes the client's next segment
+ *   compares, and proves         <--  COPY_PROOF_SAID
+ */
+#include "lbtables/copies/internal.h"
+#include "lbtables/director/lb_said.h"
+
+bool proof_is_needed(const struct copies *c, const struct lb_conn *conn)
+{
+	if ((conn->word & (LB_CONN_ONE_WAY | LB_CONN_BINDING)) || !lb_conn_is_masqueraded(conn))
+		return false;
+	return (conn->word & LB_CONN_UDP) || c->exchanges_proofs || moves_by_arp(c, conn->word);
+}
+
+static bool find_said(struct lb_env *env, const struct entry *client, enum lb_speaker speaker, struct entry *said)
+{
+	struct entry key = {0};
+
+	lb_said_key(&client->conn, speaker, &key.conn);
+	return entry_find(env, key, said);
+}
+
+bool proof_send(struct copies *c, const struct entry *client, enum copy_proof proof)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	struct copy copy;
+	struct entry said;
+
+	if (moves_by_arp(c, client->conn.word) || !copy_encode(c, client, COPY_RETURNED, &copy))
+		return false;
+	if (proof == COPY_PROOF_SAID) {
+		struct lb_said numbers;
+
+		if (!find_said(&env, client, LB_SPEAKER_CLIENT, &said))
+			return false;
+		numbers = lb_said_of_entry(&said.conn);
+		memcpy(copy.handshake, &numbers, sizeof(copy.handshake));
+	}
+	copy.handshake_flags = 0;
+	copy.proof = (uint8_t)proof;
+	c->send(c->context, &copy);
+	return true;
+}
+
+/* An entry that has finished keeps the flag, and one that a packet has replaced needs none. */
+static void mark(struct lb_env *env, struct entry e, bool is_unproven)
+{
+	for (int tries = 0; tries < LB_CONN_TRIES; tries++) {
+		const uint64_t word = e.conn.word,
+			       next = is_unproven ? word | LB_CONN_UNPROVEN : word & ~(uint64_t)LB_CONN_UNPROVEN;
+
+		if (word == next || lb_conn_is_finished(word))
+			return;
+		if (__sync_bool_compare_and_swap(&env->tables->conns[e.index].word, word, next) || !entry_find(env, e, &e))
+			return;
+	}
+}
+
+static void take_said(struct copies *c, const struct entry *client, struct lb_said numbers)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	const uint32_t now = (uint32_t)(c->now_ns >> LB_TICK_SHIFT);
+	struct entry reply, said = {0};
+
+	if (!entry_find(&env, entry_opposite(client), &reply) || !(reply.conn.word & LB_CONN_UNPROVEN))
+		return;
+	if (find_said(&env, client, LB_SPEAKER_SERVER, &said) && lb_conn_idle(said.conn.word, now) < LB_TICKS_PROOF &&
+	    lb_proof_judge(numbers, lb_said_of_entry(&said.conn)) == LB_PROOF_GIVEN) {
+		mark(&env, reply, false);
+		return;
+	}
+	if (find_said(&env, client, LB_SPEAKER_CLIENT, &said) && !lb_conn_remove(&env, said.index, said.conn.word))
+		return;
+	lb_said_key(&client->conn, LB_SPEAKER_CLIENT, &said.conn);
+	lb_said_put(&said.conn, numbers, now);
+	entry_insert(&env, &said);
+}
+
+void proof_import(struct copies *c, const struct copy *copy, const struct entry *client)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+
+	if ((client->conn.word & LB_CONN_UDP) || !proof_is_needed(c, &client->conn))
+		return;
+	if (copy->proof == COPY_PROOF_WANTED)
+		mark(&env, *client, true);
+	if (copy->proof == COPY_PROOF_SAID)
+		take_said(c, client, (struct lb_said){copy->handshake[0], copy->handshake[1], copy->handshake[2]});
+}
+
+/* With the server's numbers, the client's next segment would prove a flow whose port another node may now give away. */
+static void forget_server(struct lb_env *env, const struct lb_conn *client)
+{
+	struct entry said;
+
+	if (find_said(env, &(struct entry){.conn = *client}, LB_SPEAKER_SERVER, &said))
+		lb_conn_remove(env, said.index, said.conn.word);
+}
+
+/* Each entry is judged by itself, which saves the lookup of its mate. */
+void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, const void *context)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+
+	for (uint32_t index = 0; index < c->entries; index++) {
+		struct lb_conn client;
+		struct entry e;
+
+		if (!lb_read_once(&env.tables->tags[index / LB_CONN_WAYS]) || !entry_read(env.tables, index, &e))
+			continue;
+		if ((e.conn.word & (LB_CONN_LIVE | LB_CONN_BINDING)) != LB_CONN_LIVE)
+			continue;
+		client = e.conn.word & LB_CONN_REPLY ? entry_opposite(&e).conn : e.conn;
+		if (!proof_is_needed(c, &client)) {
+			mark(&env, e, false);
+		} else if (is_elsewhere(context, (uint32_t)client.to_addrs)) {
+			if (e.conn.word & LB_CONN_REPLY)
+				forget_server(&env, &client);
+			mark(&env, e, true);
+		}
+	}
+}
