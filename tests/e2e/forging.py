@@ -1,16 +1,9 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """A pair of balancers with more flows than the lab has sockets for."""
-import errno
-import socket
-import struct
-import time
-
 from failover import FRONT, Balancers
-from support import inside
 from lab.flood import FORGED
+from lab.forger import Forger
 from lab.servers import service
-
-SYN, ACK = 2, 16
 
 
 class Forging(Balancers):
@@ -30,28 +23,7 @@ class Forging(Balancers):
                           f"route replace {FORGED} via 10.99.0.100")
         super().setUp()
         self.first, self.second = self.holder()
-        self.wire = self.enterContext(inside(self.one, lambda: socket.socket(socket.AF_PACKET, socket.SOCK_RAW)))
-        self.wire.bind(("eth0", 0))
-        self.head = bytes.fromhex(self.first.output("cat /sys/class/net/eth0/address").replace(":", "") + "020000000001" "0800")
-
-    def send(self, source, destination, ports, flags):
-        """flags 0: UDP."""
-        ip = struct.pack("!IIBBH4s4s", 0x45000028, 0x4000, 64, 6 if flags else 17, 0, *map(socket.inet_aton, (source, destination)))
-        head = self.head + ip[:10] + struct.pack("!H", -sum(struct.unpack("!10H", ip)) % 0xffff) + ip[12:]
-        tail = struct.pack("!IIBB6x", 20 << 16, 0, 0x50, flags)
-        for pair in ports:
-            self.send_frame(head + struct.pack("!HH", *pair) + tail)
-
-    def send_frame(self, frame):
-        """The lab's queues overflow while the kernel's threads wait for a CPU."""
-        for _ in range(1000):
-            try:
-                return self.wire.send(frame)
-            except OSError as error:
-                if error.errno != errno.ENOBUFS:
-                    raise
-                time.sleep(0.01)
-        return self.wire.send(frame)
+        self.send = self.enterContext(Forger(self.one, self.first)).send
 
     def sunk(self, host):
         return sum(row["active"] for row in self.rows(host).values() if "sink" in row["service"])

@@ -9,7 +9,8 @@ import unittest
 from balancers import Cluster
 from dpdk_test import needs_dpdk
 from failover import FRONT
-from forging import ACK, SYN, Forging
+from forging import Forging
+from lab.forger import ACK, SYN
 from growth_test import FIRST_ENTRIES
 from lasting_counters import METRICS, Counters
 from premises import WAIT_S, Premises

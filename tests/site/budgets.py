@@ -5,6 +5,7 @@ import enum
 import math
 
 YOUNG_S = 2             # a younger connection may have no copy yet
+WINDOW_S = 0.01         # the same on a quiet machine
 TAKEOVER_S = 1.5
 LENIENT_TAKEOVER_S = 6  # where other tests compete with the daemons for the CPUs
 LATE_S = 0.9            # a lost SYN takes longer; two losses of another segment do not
@@ -37,6 +38,8 @@ STANDBY = Budget("standby", CALM.text)
 ORDERLY = Budget("orderly", "nothing breaks or fails", may_move=True)
 DEATH = Budget("death", f"new connections within {TAKEOVER_S} s; none older than {YOUNG_S} s breaks",
                may_move=True, outage=Outage.UNTIL_STRUCK, may_break_s=YOUNG_S)
+POWER = Budget("power", f"new connections within {TAKEOVER_S} s; none older than {WINDOW_S * 1000:.0f} ms breaks",
+               may_move=True, outage=Outage.UNTIL_STRUCK, may_break_s=WINDOW_S)
 LOSSY = Budget("lossy", f"delays until the repair; no connection breaks that was {YOUNG_S} s old before",
                may_move=True, outage=Outage.UNTIL_REPAIRED, may_break_s=YOUNG_S)
 BLACKOUT = Budget("blackout", "no node has the flows, so all may break; the first node that boots serves",

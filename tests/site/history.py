@@ -21,6 +21,7 @@ class Connection:
     ended: float
     waits: list = dataclasses.field(default_factory=list)
     connected: float = 0
+    number: int = 0
 
     @property
     def is_udp(self):
@@ -88,6 +89,13 @@ class Move:
 
 
 @dataclasses.dataclass
+class Misdelivery:
+    """A record of this connection was sent to another port of the client."""
+    at: float
+    connection: Connection
+
+
+@dataclasses.dataclass
 class History:
     connections: list = dataclasses.field(default_factory=list)
     events: list = dataclasses.field(default_factory=list)
@@ -95,6 +103,8 @@ class History:
     removals: list = dataclasses.field(default_factory=list)
     absences: list = dataclasses.field(default_factory=list)
     moves: list = dataclasses.field(default_factory=list)
+    misdeliveries: list = dataclasses.field(default_factory=list)
+    captured_records: int = 0
 
 
 def parse_connections(text):
@@ -106,5 +116,6 @@ def parse_connections(text):
             waits[number].append(tuple(map(float, fields)))
         else:
             kind, port, result, server, *times, connected = fields
-            connections.append(Connection(kind, int(port), result, int(server), *map(float, times), waits[number], float(connected)))
+            connections.append(Connection(kind, int(port), result, int(server), *map(float, times), waits.pop(number, []),
+                                          float(connected), int(number)))
     return sorted(connections, key=lambda connection: connection.opened)

@@ -1,10 +1,11 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Holds a History against the budgets. Pure: it uses no clock, file or lab."""
+import bisect
 import dataclasses
 import math
 
 from .absences import Allowance
-from .budgets import AT_ONCE_S, CALM, COMMAND, LATE_S, RESET_S, RETRY_S, TAKEOVER_S, Budget, Outage
+from .budgets import AT_ONCE_S, CALM, COMMAND, LATE_S, POWER, RESET_S, RETRY_S, TAKEOVER_S, Budget, Outage
 from .history import Connection
 
 SAMPLE = 30     # so many new connections miss one of two servers once in a billion times
@@ -56,9 +57,11 @@ class Judge:
         self.stalls = Stalls(self.controls, history.absences)
         self.allowances = [Allowance(absence, self.stalls) for absence in history.absences]
         self.outages = [event for event in history.events if event.budget.outage is not Outage.NONE]
+        self._handshakes = sorted(each.connected for each in self.clients if each.connected and not each.is_udp)
 
     def excesses(self):
-        found = [*self._failures(), *self._delays(), *self._moves(), *self._bounces(), *self._broken_promises(), *self._survivors()]
+        found = [*self._failures(), *self._delays(), *self._moves(), *self._bounces(), *self._broken_promises(), *self._survivors(),
+                 *self._misdeliveries()]
         return sorted(found, key=lambda excess: excess.at)
 
     def is_sound(self):
@@ -114,13 +117,24 @@ class Judge:
             return False
         return 0 < connection.connected <= min(self.stalls.after(removal.confirmed, AT_ONCE_S), removal.ended)
 
+    def _cut(self, event):
+        """The command that cuts the power takes longer than the window. The last handshake tells when it took effect."""
+        handshakes_before = bisect.bisect_right(self._handshakes, event.struck)
+        if event.budget is not POWER or not handshakes_before:
+            return event.began
+        return max(event.began, self._handshakes[handshakes_before - 1])
+
     def _is_young(self, connection, event):
-        return event.began - event.budget.may_break_s <= connection.opened <= self._outage_end(event)
+        return self._cut(event) - event.budget.may_break_s <= connection.opened <= self._outage_end(event)
 
     def _lost_in(self, connection, event):
         failed_before = connection.ended < event.began
         has_survived = connection.heard > self._recovery_end(event)
         return self._is_young(connection, event) and not failed_before and not has_survived
+
+    def _misdeliveries(self):
+        """No budget allows one."""
+        return [self._excess("reached another client", each.at, each.at, each.connection) for each in self.history.misdeliveries]
 
     # -- answers that came late --------------------------------------------------------------------
     def _delays(self):
@@ -206,6 +220,12 @@ class Judge:
                     yield dataclasses.replace(self._excess(f"stayed with server{each.server}", deadline, deadline, each), budget=COMMAND)
 
     # -- figures -----------------------------------------------------------------------------------
+    def broken_ages_s(self, event):
+        """How old the connections were that the fault broke."""
+        cut, recovered = self._cut(event), self._recovery_end(event)
+        return [cut - each.opened for each in self.clients
+                if each.result != "ok" and each.opened <= cut and event.began <= each.ended and each.heard <= recovered]
+
     def gap_s(self, event):
         """For how long after the fault new connections failed or were late. Where servers fail, UDP flows do so anyway."""
         counted = [each for each in self.clients if not (each.is_udp and self.allowances)]

@@ -36,10 +36,12 @@ class ServerProgram:
 
 
 class Traffic:
-    def __init__(self, client, address, servers):
+    def __init__(self, client, address, servers, rush):
+        if rush:
+            client.run("sysctl -qw net.ipv4.tcp_tw_reuse=1 net.ipv4.tcp_max_tw_buckets=4096")  # or TIME-WAIT takes all its ports
         self._path = client.folder / "traffic.log"
         with open(self._path, "wb") as log:
-            self._process = client.popen([BUILD / "tests/site-client", address, *servers], stdin=subprocess.PIPE, stdout=log)
+            self._process = client.popen([BUILD / "tests/site-client", rush, address, *servers], stdin=subprocess.PIPE, stdout=log)
 
     def finish(self):
         """Asks each open connection once more, and returns all of the run."""

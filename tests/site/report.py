@@ -33,12 +33,15 @@ def _figures(judge):
     stalls = [ended - began for began, ended in judge.stalls.spans]
     yield f"connections: {_tally(each.kind for each in judge.clients)}"
     yield f"results: {_tally(each.result for each in judge.clients)}"
+    yield f"records in the capture: {judge.history.captured_records}, at another client: {len(judge.history.misdeliveries)}"
     yield f"the control connections stalled for {sum(stalls):.2f} s, at most {max(stalls, default=0):.2f} s at once"
     if judge.history.absences:
         handshakes = [each.connected - each.opened for each in judge.clients if each.connected]
         yield f"the longest handshake took {max(handshakes, default=0):.2f} s"
     for event in judge.outages:
-        yield f"{event.name}: new connections failed or were late for {judge.gap_s(event):.2f} s"
+        ages = judge.broken_ages_s(event)
+        broken = f"; {len(ages)} broke, the oldest at {max(ages) * 1000:.1f} ms" if ages else ""
+        yield f"{event.name}: new connections failed or were late for {judge.gap_s(event):.2f} s{broken}"
 
 
 def _suspects(events):

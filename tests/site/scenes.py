@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Fixed histories, each for one known way in which a failover or a server can do harm. `tests/site/run --list` prints them."""
 import dataclasses
+import os
 import signal
 import time
 from collections.abc import Callable
@@ -8,13 +9,16 @@ from collections.abc import Callable
 from lab import wait_for
 from lab.tools import BUILD
 
-from . import changes, faults, members, names, servers
-from .budgets import BLACKOUT, CHECK_S, COMMAND, DEATH, LOSSY, ORDERLY, SERVER, STANDBY
+from . import ballast, changes, faults, members, names, servers
+from .budgets import BLACKOUT, CHECK_S, COMMAND, DEATH, LOSSY, ORDERLY, POWER, SERVER, STANDBY
 from .events import WATCH_S, event, strike, suffer
 from .plan import LAYOUTS
 
 LONG_S = 14  # longer than a health check needs to fail, and than any patience of the election
 BRIEF_S = 4
+RUSH = 1500
+POWER_CUTS = int(os.environ.get("FL_CUTS", 20))
+BALLAST_FLOWS = 400_000
 SCENES = {}
 
 
@@ -48,6 +52,36 @@ def clean(site):
     for way in changes.WAYS:
         _change_and_undo(site, way(site, 1))
     suffer(site, "the holder loses power", DEATH, faults.no_power(site, site.holder), BRIEF_S)
+
+
+@scene(rush=RUSH, hook="xdp")
+def rush(site):
+    """The holder loses power 20 times at 1,500 new connections a second. It needs a quiet machine."""
+    for _ in range(POWER_CUTS):
+        suffer(site, "the holder loses power", POWER, faults.no_power(site, site.holder), 1)
+
+
+@scene(rush=RUSH, hook="xdp")
+def rush_with_full_table(site):
+    """The same beside 400,000 idle flows."""
+    ballast.load(site, BALLAST_FLOWS)
+    for _ in range(POWER_CUTS):
+        suffer(site, "the holder loses power", POWER, faults.no_power(site, site.holder), 1)
+        ballast.wait_until_copied(site, BALLAST_FLOWS)
+
+
+@scene(rush=RUSH)
+def rush_with_late_copies(site):
+    """The copies are held back while the holder gives their ports to other clients, and then it loses power."""
+    time.sleep(LONG_S)
+    for _ in range(3):
+        holder = site.holder
+        with event(site, "the holder's copies are lost, and then its power", LOSSY):
+            with faults.loss(site, holder, "4789/tcp", "out"):
+                time.sleep(2)
+                faults.cut_power(site, holder)
+            time.sleep(BRIEF_S)
+            faults.boot(site, holder)
 
 
 @scene()

@@ -11,6 +11,7 @@ from . import faults, layouts, report
 from .events import WATCH_S
 from .judge import Judge
 from .observers import Neighbour, Traffic
+from .payloads import Payloads
 
 LOGS = BUILD / "site"
 # A daemon has ended, a command has failed, or a state was not reached.
@@ -30,6 +31,8 @@ def run(name, plan, play, takeover_s):
         judge = Judge(site.history, takeover_s)
         if not problems and not judge.is_sound():
             problems.append("UNSOUND: a control connection has failed, or there was no traffic")
+        if not problems and not site.history.captured_records:
+            problems.append("UNSOUND: the capture has no record")
         text = "\n".join([*report.lines(judge, site.origin), *problems])
         print(text)
         if not problems and not judge.excesses():
@@ -57,11 +60,13 @@ def _observed(site):
     source, = site.service.get("sources", [site.address])
     neighbours = [Neighbour(site.lab.router, site.address, site.holder.name)]
     neighbours += [Neighbour(server, source, site.holder.name) for server in site.farm.servers]
-    traffic = Traffic(site.lab.client, site.address, site.server_addresses)
+    payloads = Payloads(site.lab.client, site.address)
+    traffic = Traffic(site.lab.client, site.address, site.server_addresses, site.plan.rush)
     try:
         yield
     finally:
         site.note("the traffic ends")
         site.history.connections = traffic.finish()
+        site.history.captured_records, site.history.misdeliveries = payloads.check(site.history.connections)
         moves = [move for neighbour in neighbours for move in neighbour.moves()]
         site.history.moves = sorted(moves, key=lambda move: move.at)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
- * site-client ADDRESS SERVER...: keeps opening connections of all kinds to ADDRESS, and checks each record that arrives.
+ * site-client RUSH ADDRESS SERVER...: keeps opening connections of all kinds to ADDRESS, and checks each record that arrives.
+ * RUSH more open each second, evenly, and last for one push.
  * A control connection goes straight to each SERVER. It shares this process, so it suffers every stall that the others do.
  * If it ends early, another replaces it.
  *
@@ -16,6 +17,7 @@
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -43,6 +45,7 @@ static const struct {
     [KIND_UDP] = {"udp", .opens_every_s = 0.9, .asks_every_s = PERIOD_S, .is_udp = true},
     /* Each move of the address meets one of these before its copy. */
     [KIND_CALL] = {"call", .opens_every_s = 0.05, .asks_every_s = 0.01, .lifetime_s = 0.25, .is_udp = true},
+    [KIND_RUSH] = {"rush", .lifetime_s = 1.2 * PERIOD_S},
     [KIND_CONTROL] = {"control", .opens_every_s = 0.1, .asks_every_s = 0.02},
 };
 
@@ -73,6 +76,8 @@ struct client {
 	uint32_t next_id, open_count, udp_ports_taken;
 	uint32_t opened[KIND_COUNT];
 	double open_at[KIND_COUNT];
+	double rush_rate;
+	int fd_end; /* above all that are open */
 	struct connection by_fd[OPEN_MAX];
 };
 
@@ -110,7 +115,7 @@ static const char *result_of_error(int error)
 
 static bool uses_udp_port(const struct client *client, uint16_t port)
 {
-	for (const struct connection *each = client->by_fd; each < client->by_fd + OPEN_MAX; each++)
+	for (const struct connection *each = client->by_fd; each < client->by_fd + client->fd_end; each++)
 		if (each->fd && each->port == port && kinds[each->request.kind].is_udp)
 			return true;
 	return false;
@@ -152,6 +157,8 @@ static struct connection *begin(struct client *client, enum kind kind, const str
 	    .awaited = now,
 	    .close_at = now + lifetime_s,
 	};
+	if (fd >= client->fd_end)
+		client->fd_end = fd + 1;
 	client->opened[kind]++;
 	client->open_count++;
 	watch(client, EPOLL_CTL_ADD, fd, EPOLLOUT);
@@ -279,6 +286,17 @@ static void open_due(struct client *client, double now)
 	}
 }
 
+/* It makes up for a stall of one tick at most, so that no burst follows a longer one. */
+static void open_rush(struct client *client, double now)
+{
+	double *open_at = &client->open_at[KIND_RUSH];
+
+	if (*open_at < now - TICK_MS / 1e3)
+		*open_at = now - TICK_MS / 1e3;
+	for (; *open_at <= now; *open_at += 1 / client->rush_rate)
+		begin(client, KIND_RUSH, client->service, kinds[KIND_RUSH].lifetime_s);
+}
+
 static void open_controls(struct client *client, double now)
 {
 	if (now < client->open_at[KIND_CONTROL])
@@ -327,34 +345,40 @@ static void handle(struct client *client, int fd)
 
 static void turn(struct client *client)
 {
-	struct epoll_event ready[OPEN_MAX];
-	const int count = epoll_wait(client->epoll, ready, OPEN_MAX, TICK_MS);
+	struct epoll_event ready[READY_MAX];
+	const int count = epoll_wait(client->epoll, ready, READY_MAX, client->rush_rate > 0 ? 1 : TICK_MS);
 	const double now = now_s();
 
 	for (int i = 0; i < count; i++)
 		handle(client, ready[i].data.fd);
-	for (int fd = 0; fd < OPEN_MAX; fd++)
+	while (client->fd_end && !client->by_fd[client->fd_end - 1].fd)
+		client->fd_end--;
+	for (int fd = 0; fd < client->fd_end; fd++)
 		if (client->by_fd[fd].fd)
 			tick(client, &client->by_fd[fd], now);
 	if (client->is_ending)
 		return;
 	open_controls(client, now);
 	open_due(client, now);
+	if (client->rush_rate > 0)
+		open_rush(client, now);
 }
 
 int main(int argc, char **argv)
 {
 	static struct client client;
 
-	if (argc < 3 || argc > 2 + SERVERS_MAX)
-		errx(2, "usage: site-client ADDRESS SERVER...");
+	if (argc < 4 || argc > 3 + SERVERS_MAX)
+		errx(2, "usage: site-client RUSH ADDRESS SERVER...");
 	alarm(LIFE_S);
+	allow_open_files();
 	setlinebuf(stdout);
-	client.service = endpoint_parse(argv[1]);
+	client.rush_rate = strtod(argv[1], NULL);
+	client.service = endpoint_parse(argv[2]);
 	client.epoll = must(epoll_create1(0), "epoll_create1");
 	watch(&client, EPOLL_CTL_ADD, STDIN_FILENO, EPOLLIN);
-	for (int i = 2; i < argc; i++)
-		client.controls[i - 1].server = endpoint_parse(argv[i]);
+	for (int i = 3; i < argc; i++)
+		client.controls[i - 2].server = endpoint_parse(argv[i]);
 	open_controls(&client, now_s());
 	for (enum kind kind = KIND_IDLE; kind < KIND_CALL; kind++)
 		for (int i = 0; i < LIFELONG_PER_KIND; i++)

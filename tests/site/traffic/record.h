@@ -11,6 +11,7 @@
 #include <err.h>
 #include <netdb.h>
 #include <stdint.h>
+#include <sys/resource.h>
 #include <time.h>
 
 #define SERVICE_PORT "80"
@@ -18,12 +19,13 @@
 
 enum {
 	BURST_RECORDS = 512, /* of a download, in each period */
-	OPEN_MAX = 1000,
+	OPEN_MAX = 16000,    /* a rush piles up during a takeover */
+	READY_MAX = 256,
 	TICK_MS = 10,
 	LIFE_S = 4 * 3600, /* after which a forgotten program ends */
 };
 
-enum kind { KIND_SHORT, KIND_IDLE, KIND_CHAT, KIND_PUSH, KIND_DOWNLOAD, KIND_UDP, KIND_CALL, KIND_CONTROL, KIND_COUNT };
+enum kind { KIND_SHORT, KIND_IDLE, KIND_CHAT, KIND_PUSH, KIND_DOWNLOAD, KIND_UDP, KIND_CALL, KIND_CONTROL, KIND_RUSH, KIND_COUNT };
 
 struct record {
 	uint32_t connection;
@@ -41,7 +43,7 @@ static inline unsigned kind_pushed_records(enum kind kind)
 {
 	if (kind == KIND_DOWNLOAD)
 		return BURST_RECORDS;
-	return kind == KIND_PUSH;
+	return kind == KIND_PUSH || kind == KIND_RUSH;
 }
 
 /* The clock of Python's time.monotonic(). */
@@ -59,6 +61,15 @@ static inline int must(int result, const char *call)
 	if (result < 0)
 		err(2, "%s", call);
 	return result;
+}
+
+static inline void allow_open_files(void)
+{
+	struct rlimit limit;
+
+	must(getrlimit(RLIMIT_NOFILE, &limit), "getrlimit");
+	limit.rlim_cur = limit.rlim_max;
+	must(setrlimit(RLIMIT_NOFILE, &limit), "setrlimit");
 }
 
 /* The service's port at a numeric address of either family. The result lives as long as the program. */

@@ -22,6 +22,7 @@ struct connection {
 struct server {
 	int epoll, tcp, udp;
 	uint8_t number;
+	int fd_end; /* above all that are open */
 	struct connection *by_fd[OPEN_MAX];
 };
 
@@ -70,6 +71,8 @@ static void accept_connection(struct server *server)
 	server->by_fd[fd] = calloc(1, sizeof(struct connection));
 	if (!server->by_fd[fd])
 		err(2, "calloc");
+	if (fd >= server->fd_end)
+		server->fd_end = fd + 1;
 	watch(server, fd);
 }
 
@@ -136,8 +139,8 @@ static void receive(struct server *server, int fd)
 
 static void turn(struct server *server)
 {
-	struct epoll_event ready[OPEN_MAX];
-	const int count = epoll_wait(server->epoll, ready, OPEN_MAX, TICK_MS);
+	struct epoll_event ready[READY_MAX];
+	const int count = epoll_wait(server->epoll, ready, READY_MAX, TICK_MS);
 	const double now = now_s();
 
 	for (int i = 0; i < count; i++) {
@@ -150,7 +153,9 @@ static void turn(struct server *server)
 		else
 			receive(server, fd);
 	}
-	for (int fd = 0; fd < OPEN_MAX; fd++)
+	while (server->fd_end && !server->by_fd[server->fd_end - 1])
+		server->fd_end--;
+	for (int fd = 0; fd < server->fd_end; fd++)
 		if (server->by_fd[fd])
 			transmit(server->by_fd[fd], fd, now);
 }
@@ -164,6 +169,7 @@ int main(int argc, char **argv)
 	struct server server = {.number = (uint8_t)atoi(argv[2])};
 
 	alarm(LIFE_S);
+	allow_open_files();
 	server.epoll = must(epoll_create1(0), "epoll_create1");
 	server.udp = open_port(&server, at, SOCK_DGRAM);
 	server.tcp = open_port(&server, at, SOCK_STREAM);
