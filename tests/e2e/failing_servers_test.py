@@ -426,12 +426,12 @@ class StaticIpv6ProxyTest(StaticTest):
 
 
 class ClusterExample(Example):
-    hosts = 3
+    hosts, arguments = 3, ()
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        make_members(cls.lab, cls.hosts, arguments=("--metrics-addr", METRICS))
+        make_members(cls.lab, cls.hosts, arguments=("--metrics-addr", METRICS, *cls.arguments))
         for host in cls.lab.hosts:
             host.daemon.start()
         wait_for(lambda: all(host.daemon.is_ready() for host in cls.lab.hosts), START_S, "all nodes are ready")

@@ -37,7 +37,7 @@ FULL = json.loads(json.dumps({
                   "affinity": "10m", "max_connections": 9, "rate": 9, "eject": True, "slow_start": "9s", "ring_size": 1031,
                   "forward": "nat", "check": CHECK, "sources": ["10.99.0.201"], "port_reuse": True, "udp_one_reply": True,
                   "udp_no_reply": False, "udp_per_datagram": False, "on_down": "keep", "hairpin": True, "proxy_protocol": False,
-                  "retries": 1, "timeouts": {"tcp": "1h"},
+                  "retries": 1, "log": "off", "timeouts": {"tcp": "1h"},
                   "backends": [{**SERVER, "port": 81, "weight": 2, "state": "active", "backup": False, "forward": "fullnat",
                                 "check": {"port": 2}, "max_connections": 9}, {"address": "10.99.0.12"}]},
                  {"name": "b", "ports": [{"published": 81}], "return": "dsr", "syn_cookies": 9,

@@ -83,10 +83,13 @@ class Programs:
         self.uploads = self.data / "upload"
         self._processes = []
 
-    def start(self, http=(HTTP,), echo=(ECHO,), lines=(LINES,), workers=1, listen="backlog=65535"):
-        """Starts each program on these ports, if any, and waits until they listen. listen: nginx's options for its ports."""
+    def start(self, http=(HTTP,), echo=(ECHO,), lines=(LINES,), workers=1, listen="backlog=65535", logs=False):
+        """
+        Starts each program on these ports, if any, and waits until they listen. listen: nginx's options for its ports.
+        logs: nginx writes data/access.log.
+        """
         lab = self.machine.lab
-        commands = [self._nginx(http, workers, listen)] if http else []
+        commands = [self._nginx(http, workers, listen, logs)] if http else []
         both = ["ipv6"] if lab.ipv6 else []
         commands += [[lab.tools / "udpecho", self.name, port, *both] for port in echo]
         commands += [[lab.tools / "lineserver", port, lab.static / bundle.LOCK_FILE, *both] for port in lines]
@@ -124,9 +127,9 @@ class Programs:
     def backend(self, **keys):
         return {"address": self.address, **keys}
 
-    def _nginx(self, ports, workers, options):
+    def _nginx(self, ports, workers, options, logs):
         places = {"/data": self.data, "/tmp": self.data, "/static": self.machine.lab.static, "/etc": "/etc/nginx"}
-        text = bundle.NGINX_CONF.format(name=self.name, access_log="off", listen="\n".join(
+        text = bundle.NGINX_CONF.format(name=self.name, access_log="/data/access.log lab" if logs else "off", listen="\n".join(
             f"listen {address}{port} reuseport {options};" for port in ports
             for address in (("", "[::]:") if self.machine.lab.ipv6 else ("",))))
         text = re.sub(rf"(?<= )({'|'.join(places)})\b", lambda found: str(places[found[1]]), text)

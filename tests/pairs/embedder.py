@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-A program that embeds libfairlead-agent: embedder.py LIBRARY HOOK NODE. Each line of its input is a mesh file.
+A program that embeds libfairlead-agent: embedder.py LIBRARY HOOK NODE [CONNECTION_LOG]. Each line of its input is a mesh file.
 It answers each with a line of JSON: whether the file is in force, and what the library has said.
 """
 import ctypes
@@ -17,17 +17,19 @@ ADDRESS_BYTES = 20
 class Options(ctypes.Structure):
     _fields_ = [("size", c_size_t), ("mode", c_uint32), ("flags", c_uint32), ("paths", c_char_p * 4), ("log", LOG),
                 ("log_context", c_void_p), ("limits", c_uint64 * 3), ("addresses", c_char_p), ("address_count", c_size_t),
-                ("min_flows", c_uint64), ("mac", c_char * 6), ("mtu", c_uint16)]
+                ("min_flows", c_uint64), ("mac", c_char * 6), ("mtu", c_uint16), ("connection_log", c_char_p)]
 
 
 class Embedder:
-    def __init__(self, path, hook, node):
+    def __init__(self, path, hook, node, connection_log=""):
         self.library = ctypes.CDLL(path)
         self.library.fairlead_last_error.restype = c_char_p
         self.node, self.handle, self.said = node.encode(), c_void_p(), []
         self.options = Options(ctypes.sizeof(Options), MODES[hook], log=LOG(self._log))
         if hook == "in-process":
             self._describe_link()
+        elif connection_log:
+            self.options.connection_log = connection_log.encode()
         if self.library.fairlead_open(byref(self.options), byref(self.handle)):
             sys.exit(self.library.fairlead_last_error().decode())
 

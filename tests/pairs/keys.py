@@ -61,6 +61,7 @@ KEYS = {
     "hairpin": Key(probes.neighbour_is_seen, False, False),
     "proxy_protocol": Key(probes.header_names_the_client, True, True),
     "retries": Key(probes.refusal_reaches_a_client, 0, 3),
+    "log": Key(probes.reset_connection_is_logged, "all", "all"),
     "timeouts": Key(probes.idle_connections_stop_counting, {"tcp": "3s"}, {"tcp": "1h", "udp": "10m"}, backends="b", spans=True),
     "constraints": Key(probes.excluded_node_does_not_forward, ["node.role==manager"], ["node.role==manager"], backends="b"),
     "port.published": Key(probes.range_answers),

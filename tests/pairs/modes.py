@@ -9,9 +9,10 @@ import sys
 from lab import image, wait_for
 from lab.lab import KEY
 from lab.members import START_S, make_members
-from lab.tools import program
+from lab.tools import BUILD, program
 
 from .backends import IMAGE
+from .network import CONNECTION_LOG
 
 ARGUMENTS = {"tc": ("--uplink-mode", "tc"), "xdp": ("--uplink-mode", "xdp"), "dpdk": ("--dataplane", "dpdk", "--dpdk", "--idle 1000")}
 
@@ -28,7 +29,7 @@ def can_run(build, site):
 
 
 def embedder_command(build, hook, node):
-    return [sys.executable, "-I", pathlib.Path(__file__).with_name("embedder.py"), library_of(build), hook, node]
+    return [sys.executable, "-I", pathlib.Path(__file__).with_name("embedder.py"), library_of(build), hook, node, *([CONNECTION_LOG] if build == BUILD else [])]
 
 
 def on_each(hosts, action):
@@ -40,6 +41,8 @@ class Mode:
     def __init__(self, lab, hook, build):
         self.lab, self.hook, self.build = lab, hook, build
         lab.uplink_arguments = ARGUMENTS[hook]
+        if build == BUILD:  # a release may lack the option
+            lab.uplink_arguments += ("--connection-log", CONNECTION_LOG)
         for host in lab.hosts:
             host.use_build(build)
 

@@ -17,6 +17,7 @@ from lab.servers import NO_ARP, Farm
 SERVERS = "abcd"
 FRONT, DIRECT_FRONT = "10.99.0.200", "10.99.0.201"  # announced; the servers have the second one too
 UNANNOUNCED = "10.99.0.202"
+CONNECTION_LOG = "/run/connections.log"  # on each node
 VIPS = ("192.0.2.10", "192.0.2.11")
 GATEWAY, FLOATING = "10.99.0.210", "10.99.0.211"
 FLOATING_OF_NODES = ("10.99.0.221", "10.99.0.222", "10.99.0.223")  # for services without `announce`

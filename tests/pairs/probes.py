@@ -4,6 +4,9 @@ The probes. Each takes a Service, and returns whether packets show its key's eff
 By chance alone, a probe errs less than once in a million attempts.
 """
 import asyncio
+import pathlib
+import socket
+import struct
 
 from lab.machine import twin
 
@@ -186,6 +189,18 @@ async def connection_outlives_reload(service):
     first = flow.answer
     await service.site.reload()
     return await flow.ask() == first
+
+
+async def reset_connection_is_logged(service):
+    """A reset, because with dr the node sees nothing of the server's close."""
+    async def attempt():
+        flow = await service.open()
+        flow.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        flow.socket.close()
+        logs = [pathlib.Path(f"/proc/{host.spaces.pid}/root{network.CONNECTION_LOG}") for host in service.site.lab.hosts]
+        lines = [line for log in logs if log.exists() for line in log.read_text().splitlines()]
+        return any(f'"service":"{service.name}"' in line and '"end":"client_reset"' in line for line in lines)
+    return await service.eventually(attempt)
 
 
 async def _fill_b(service):

@@ -19,7 +19,7 @@ DIRECT = "dr|ipip|gue"
 LISTED = "own-source|announced-source|floating-source"
 OF_SERVERS = "server.name|server.port|server.backup|server.forward|server.check|server.max_connections"
 FOR_UDP = "udp_one_reply|udp_no_reply|udp_per_datagram"
-FOR_SERVERS = f"forward|check|sources|gue_port|port_reuse|{FOR_UDP}|on_down|hairpin|proxy_protocol|retries|timeouts"
+FOR_SERVERS = f"forward|check|sources|gue_port|port_reuse|{FOR_UDP}|on_down|hairpin|proxy_protocol|retries|log|timeouts"
 
 # The keys that a fact brings along.
 NEEDS = {

@@ -17,7 +17,8 @@ PARSERS = ("tests/unit/agent/dns", "tests/unit/agent/image", "tests/unit/control
 SANITIZED_AGAIN = tuple(f"asan/{name}" for name in (
     "api", "director_site", "raft_disk", "raft_disk_crash", "raft_disk_recover", "raft_linear", "tables", "tables_given", "tables_kill",
     "tables_regions", "director_abandoned", "director_failover", "director_handover", "director_leases", "director_loans_history",
-    "director_stale_copies", "election", "election_histories", "mesh_cluster", "schedulers", "user_history"))
+    "director_proof_history", "director_stale_copies",
+    "election", "election_histories", "mesh_cluster", "schedulers", "user_history"))
 
 # Tests of the tests, and of benchmarks.
 UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet", "unit/bench_connections")
@@ -38,6 +39,7 @@ OTHER_UPLINKS = (
     "e2e/overloaded_servers_test.ClusterTcIpv6Test",
     "e2e/own_clients_test.StaticTcTest",
     "e2e/proxy_bursts_test.TcTest",
+    *(f"e2e/{name}_test.*TcIpv6Test" for name in ("connection_log", "takeover", "watch")),
     "e2e/proxy_differential_test.TcTest",
     "uplinks/bridge/edge_test",
     "uplinks/bridge/published_port_test.*DsrTest",
@@ -57,6 +59,7 @@ OTHER_RETURN_PATHS = (
 # CI has DpdkSymmetricTest, DpdkLifeTest, OwnDeviceSpreadTest and dpdk_servers_test, and compares DPDK's packets with BPF's.
 DPDK_AGAIN = (
     *(f"e2e/{name}_test.*DpdkTest" for name in (*NETWORKS_AS_THEY_ARE, "capacity", "failing_servers", "forged_handshakes", "own_clients")),
+    *(f"e2e/{name}_test.*DpdkTest" for name in ("connection_log", "takeover", "watch")),
     "e2e/access_test.AccessDpdkTest",
     "e2e/dpdk_servers_test.OwnDeviceServersTest",
     "e2e/dpdk_test.DpdkDsrTest",
@@ -121,6 +124,7 @@ LONGER = (
     "e2e/check_groups_test.GroupsTest.test_seeded_history_*",  # its other cases
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
         "BothRoles", "CheckWays", "Ecmp", "FlowEnds", "ForwardDr", "ForwardLocal", "ForwardNat", "Offers", "Pair")),
+    "e2e/connection_log_test.LogTest.test_stuck_*",  # test_full_disk_costs_no_connection
     "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # swarm_test.LoadTest
     "e2e/connections_test.StaticTest.test_adding_backends_*",  # change_test
     "e2e/connections_test.StaticTest.test_connections_from_one_client_port_*",  # test_one_client_port_reaches_a_task_*
