@@ -12,7 +12,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build")).resolve()
 INSTALLED = os.environ.get("FAIRLEAD_INSTALLED")  # the programs' folders, set by an installed fairlead-bench
-PROGRAMS = ("hold.c", "udpecho.c", "flows.c", "lineserver.c")
+PROGRAMS = ("hold.c", "udpecho.c", "flows.c", "lineserver.c", "opener.c")
 PRELOADED = ("clock.c", "held_threads.c", "late.c", "loop_watch.c", "refuse.c", "stumble.c", "wireguard.c")
 LATE = os.environ.get("LAB_LATE") == "1"  # daemons and servers: late.c
 NGINX = pathlib.Path("/usr/sbin/nginx")

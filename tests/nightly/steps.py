@@ -61,7 +61,7 @@ STEPS = [
     Step("scale", "FL_ROUNDS=20 env -C tests/e2e python3 -m unittest scale_test.ScaleTest.test_many_rounds"),
     *scripts("connections", "addresses", "schedulers", "checks", "faults"),
     Step("ejection", "FL_ROUNDS=100 tests/nightly/ejection"),
-    *scripts("flood", "servers", "busy-site", "failover", "apply", "alerts"),
+    *scripts("flood", "servers", "busy-site", "failover", "events", "apply", "alerts"),
     *(Step(f"site/{layout}/scenes", f"tests/site/run all --layout {layout}") for layout in SITES),
     *(Step(f"site/{layout}/{hook}/{family}", f"tests/site/run --layout {layout} --hook {hook} --family {family}", times=2)
       for layout in SITES for hook in ("tc", "xdp") for family in ("4", "6", "6-only", "6-to-4")),

@@ -17,6 +17,7 @@ from .plan import LAYOUTS
 LONG_S = 14  # longer than a health check needs to fail, and than any patience of the election
 BRIEF_S = 4
 RUSH = 1500
+RECOVERY_S = 3  # a node that boots takes one of the lab's CPUs, so it waits until the clients have caught up
 POWER_CUTS = int(os.environ.get("FL_CUTS", 20))
 BALLAST_FLOWS = 400_000
 SCENES = {}
@@ -58,7 +59,7 @@ def clean(site):
 def rush(site):
     """The holder loses power 20 times at 1,500 new connections a second. It needs a quiet machine."""
     for _ in range(POWER_CUTS):
-        suffer(site, "the holder loses power", POWER, faults.no_power(site, site.holder), 1)
+        suffer(site, "the holder loses power", POWER, faults.no_power(site, site.holder), RECOVERY_S)
 
 
 @scene(rush=RUSH, hook="xdp")
@@ -66,7 +67,7 @@ def rush_with_full_table(site):
     """The same beside 400,000 idle flows."""
     ballast.load(site, BALLAST_FLOWS)
     for _ in range(POWER_CUTS):
-        suffer(site, "the holder loses power", POWER, faults.no_power(site, site.holder), 1)
+        suffer(site, "the holder loses power", POWER, faults.no_power(site, site.holder), RECOVERY_S)
         ballast.wait_until_copied(site, BALLAST_FLOWS)
 
 
