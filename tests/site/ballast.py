@@ -6,7 +6,7 @@ from lab import wait_for
 from lab.flood import FORGED
 from lab.forger import ACK, SYN, Forger
 
-NAME, PORT = "ballast", 81
+NAME, ADDRESS, PORT = "ballast", "10.99.0.210", 81
 PER_CLIENT = 25000
 COPY_S = 120
 
@@ -23,13 +23,13 @@ def wait_until_copied(site, flows):
 def load(site, flows):
     sink = site.farm.add("sink")
     site.lab.router.run(f"ip route add blackhole {FORGED}")
-    site.mesh["services"].append({"name": NAME, "addresses": [site.address], "announce": "arp", "forward": "dr", "scheduler": "wlc",
+    site.mesh["services"].append({"name": NAME, "addresses": [ADDRESS], "announce": "arp", "forward": "dr", "scheduler": "wlc",
                                   "ports": [{"published": PORT}], "backends": [{"address": sink.ip}]})
     wait_for(lambda: site.apply(site.holder), COPY_S, "the file is applied", every=1)
     site.settle()
     with Forger(sink, site.holder.host) as forger:
         for client in range(flows // PER_CLIENT):
             for flags in (SYN, ACK):
-                forger.send(f"198.18.0.{client + 1}", site.address, ((1024 + n, PORT) for n in range(PER_CLIENT)), flags)
+                forger.send(f"198.18.0.{client + 1}", ADDRESS, ((1024 + n, PORT) for n in range(PER_CLIENT)), flags)
     wait_until_copied(site, flows)
     site.note(f"  each node has {flows} idle flows")

@@ -11,6 +11,7 @@ from lab.tools import program
 
 METRICS = "127.0.0.1:9323"
 ARGUMENTS = ("--metrics-addr", METRICS)
+SWITCH_BUFFER_FRAMES = 8192
 POLL_IN_BATCHES = "set -e; cd /sys/class/net/eth0; echo 2 > napi_defer_hard_irqs; echo 250000 > gro_flush_timeout"
 
 
@@ -24,6 +25,7 @@ class Node:
         self.address = plan.node_address(host.ip)
         self.disk = Disk(host)
         self._polls_in_batches = plan.batches
+        self._has_rush = plan.rush > 0
         host.use_build(plan.build_of(host.name))
         self._equip()
 
@@ -35,6 +37,8 @@ class Node:
         self.disk.mount()
         if self._polls_in_batches:
             self.host.run(POLL_IN_BATCHES)
+        if self._has_rush:  # a veth's ring has 256 frames, and overflows while another node boots on the same CPU
+            self.host.lab.switch.run(f"tc qdisc add dev {self.name} root pfifo limit {SWITCH_BUFFER_FRAMES}")
 
     def stop(self, number):
         self.daemon.kill(number, START_S)

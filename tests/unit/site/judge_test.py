@@ -8,8 +8,8 @@ from dataclasses import replace
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[3]))
 from tests.site import report  # noqa: E402
-from tests.site.budgets import BLACKOUT, CALM, COMMAND, DEATH, LENIENT_TAKEOVER_S, LOSSY, ORDERLY, SERVER, STANDBY  # noqa: E402
-from tests.site.history import Absence, Connection, Event, History, Move, Promise, Removal, Symptom, parse_connections  # noqa: E402
+from tests.site.budgets import BLACKOUT, CALM, COMMAND, DEATH, LENIENT_TAKEOVER_S, LOSSY, ORDERLY, POWER, SERVER, STANDBY  # noqa: E402
+from tests.site.history import Absence, Connection, Event, History, Misdelivery, Move, Promise, Removal, Symptom, parse_connections  # noqa: E402
 from tests.site.judge import SAMPLE, Judge, Stalls  # noqa: E402
 
 
@@ -48,6 +48,19 @@ def history(budget, *connections, **more):
 
 def harms(budget, *connections, **more):
     return [excess.harm for excess in Judge(history(budget, *connections, **more)).excesses()]
+
+
+class PowerTest(unittest.TestCase):
+    def test_only_the_last_milliseconds_may_break(self):
+        self.assertEqual(harms(POWER, broken(99.995)), [])
+        self.assertEqual(harms(POWER, broken(99.985)), ["broke"])
+
+    def test_age_counts_at_the_last_handshake_before_the_cut(self):
+        slow_cut = [Event("#1 fault", POWER, 100, 100.05, 110, 115)]
+        self.assertEqual([excess.harm for excess in Judge(History([broken(100.01), served(100.03)], slow_cut)).excesses()], ["broke"])
+
+    def test_no_budget_allows_a_misdelivery(self):
+        self.assertEqual(harms(BLACKOUT, misdeliveries=[Misdelivery(101, broken(99))]), ["reached another client"])
 
 
 class HarmlessEventTest(unittest.TestCase):
