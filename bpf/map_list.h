@@ -8,7 +8,7 @@
  *   X(id, name, kind, key, value, entries at full size, life, mapping)
  *
  * kind     TABLE is an mmapable array: the writer fills an entry in place, and publishes it with one store.
- *          A HOLDER has room for a TABLE of one value, and BUFFERS for ring buffers. These take memory only once a reader adds them.
+ *          A HOLDER has room for a TABLE of one value, and BUFFERS for ring buffers. They take memory once a reader adds them.
  * life     KEPT                   pinned by its name, so that a new daemon finds it
  *          GROWS(group, carry)    pinned; may start smaller (enum fl_size), and enum map_carry says how it is copied then
  *          RENEWED(group, carry)  pinned; a growth of that group, or of ANY, replaces it by one of the same size

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause OR GPL-2.0-only */
 #ifndef FL_BPF_WATCH_DIRECTOR_H
 #define FL_BPF_WATCH_DIRECTOR_H
-/* The director's packets for `fairlead watch`. A watch gets each twice, as it came and as it leaves, and so has both legs of a flow. */
+/* The director's packets for `fairlead watch`, which gets each as it came and as it leaves, and so has both legs of a flow. */
 #include "bpf/director_env.h"
 #include "bpf/watch.h"
 #include "lbtables/director/lb_watch_flow.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_CONNECTION_LOG_CONNECTION_LOG_H
 #define FL_DATAPLANE_CONNECTION_LOG_CONNECTION_LOG_H
-/* The driver's thread that turns flow events into lines. It maps the tables by itself, and so goes on during an apply or a growth. */
+/* The driver's thread that turns flow events into lines. It maps the tables itself, so an apply or a growth does not stop it. */
 #include "dataplane/dataplane.h"
 
 struct connection_log; /* all functions but the first take NULL: no service has a log */

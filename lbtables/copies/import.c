@@ -119,8 +119,8 @@ static uint32_t progress_of(const struct entry *e)
 }
 
 /*
- * Is it a UDP flow whose replies this node has passed since it took over? The server has heard from it last, whoever had the port at
- * the former holder.
+ * Is it a UDP flow whose replies this node has passed since it took over? The server has heard from it last, whoever had the port
+ * at the former holder.
  */
 static bool has_port_in_use(const struct import *i, const struct entry *held)
 {

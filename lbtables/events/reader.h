@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_LBTABLES_EVENTS_READER_H
 #define FL_LBTABLES_EVENTS_READER_H
-/* Follows the ring of flow events (lbtables/director/lb_event_types.h). One thread for each reader; readers know nothing of each other. */
+/* Follows the ring of flow events (lbtables/director/lb_event_types.h). Readers are independent, and each has one thread. */
 #include "lbtables/director/lb_event_types.h"
 
 struct flow_event {

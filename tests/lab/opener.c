@@ -44,7 +44,8 @@ static double now_s(void)
 }
 
 /* The director does not look at checksums. */
-static struct frame frame_of(const struct node *node, uint32_t from, uint16_t from_port, uint32_t to, uint16_t to_port, uint8_t flags)
+static struct frame frame_of(const struct node *node, uint32_t from, uint16_t from_port, uint32_t to, uint16_t to_port,
+			     uint8_t flags)
 {
 	struct frame frame = {
 	    .ethernet = {.ether_shost = {2, 0, 0, 0, 0, 1}, .ether_type = htons(ETHERTYPE_IP)},
@@ -124,8 +125,9 @@ int main(int argc, char **argv)
 	unsigned opened = 0;
 
 	for (unsigned n = 0; n < count; n++) {
-		const struct frame syn = frame_of(&node, htonl(FIRST_CLIENT + n / CLIENT_PORTS), htons((uint16_t)(1024 + n % CLIENT_PORTS)),
-						  frontend, htons((uint16_t)(first_port + n % ports)), TH_SYN);
+		const struct frame syn =
+		    frame_of(&node, htonl(FIRST_CLIENT + n / CLIENT_PORTS), htons((uint16_t)(1024 + n % CLIENT_PORTS)), frontend,
+			     htons((uint16_t)(first_port + n % ports)), TH_SYN);
 		const double early_s = n % BURST ? 0 : began + n / rate - now_s();
 
 		if (early_s > 0)

@@ -8,7 +8,7 @@
 
 struct watch_filter {
 	struct lb_watch_filter in_kernel;
-	/* A service of tasks has no pool, so the command tells its packets by these: published and target ports, by lb_port_index. */
+	/* A service of tasks has no pool, so its published and target ports identify its packets. By lb_port_index. */
 	uint64_t ports[LB_PORTS_MAX / 64];
 };
 
