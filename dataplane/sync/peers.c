@@ -395,7 +395,7 @@ static void take_answer(struct sync_peers *all, struct sync_peer *p, const struc
 
 static void take_frames(struct sync_peers *all, struct sync_peer *p, struct channel *c)
 {
-	if (is_held(all, c))
+	if (is_held(all, c) && channel_backlog(c)) /* a hold alone says nothing of the peer, and each sweep has one */
 		c->heard_ms = now_of(all);
 	for (int i = 0; i < FRAMES_AT_ONCE && !is_held(all, c); i++) {
 		const struct frame *frame = channel_receive(c);

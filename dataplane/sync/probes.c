@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/sync/probes.h"
 
+#include <stdlib.h>
+
 #include "lbtables/director/entries.h"
 #include "lbtables/director/lb_said.h"
 
@@ -61,14 +63,37 @@ static bool probe_unproven(struct sync_probes *probes, const struct copies *c, c
 	return true;
 }
 
+/* After a growth the bits name other flows, which a probe does not harm. */
+static void note_orphan(struct sync_probes *probes, const struct copies *c, uint32_t index)
+{
+	if (!probes->orphans) {
+		probes->orphans = calloc(c->entries / 64 + 1, sizeof(*probes->orphans));
+		probes->orphan_room = probes->orphans ? c->entries : 0;
+	}
+	if (index < probes->orphan_room)
+		probes->orphans[index / 64] |= 1ULL << index % 64;
+}
+
+static bool is_due_again(const struct sync_probes *probes, uint32_t index)
+{
+	return probes->pass % 2 && index < probes->orphan_room && (probes->orphans[index / 64] >> index % 64 & 1);
+}
+
+static void forget_orphans(struct sync_probes *probes)
+{
+	free(probes->orphans);
+	probes->orphans = NULL;
+	probes->orphan_room = 0;
+}
+
 static bool probe_orphan(struct sync_probes *probes, const struct copies *c, uint64_t lost_origins, uint32_t index)
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	struct entry client;
 
-	if (!(lost_origins >> copies_origin_at(c, index) & 1) || !entry_read(env.tables, index, &client))
+	if (!is_due_again(probes, index) && !(lost_origins >> copies_origin_at(c, index) & 1))
 		return false;
-	if (lb_conn_is_elsewhere(&env, client.conn.word))
+	if (!entry_read(env.tables, index, &client) || lb_conn_is_elsewhere(&env, client.conn.word))
 		return false;
 	if (client.conn.word & LB_CONN_ONE_WAY)
 		probe_client(probes, c, &client);
@@ -76,6 +101,7 @@ static bool probe_orphan(struct sync_probes *probes, const struct copies *c, uin
 		probe_server(probes, c, &client, false);
 	else
 		return false;
+	note_orphan(probes, c, index);
 	return true;
 }
 
@@ -116,12 +142,15 @@ uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, co
 		return now_ms + SLICE_MS;
 	inject_close(&probes->sockets);
 	probes->next = 0;
-	if (++probes->pass == PASSES)
+	if (++probes->pass == PASSES) {
 		probes->began_ms = 0;
+		forget_orphans(probes);
+	}
 	return now_ms;
 }
 
 void sync_probes_close(struct sync_probes *probes)
 {
+	forget_orphans(probes);
 	inject_close(&probes->sockets);
 }

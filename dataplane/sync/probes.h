@@ -8,10 +8,11 @@
  *
  *   the flow                                  is probed at   until
  *   is unproven, and the node has its source  its server     it is proven (lbtables/director/lb_proof.h)
- *   is nat, and its origin is lost            its server     any packet passes
+ *   is nat, and its origin is lost            its server     any packet passes, and then in every other pass
  *   is one-way, and its origin is lost        its client     the same
  *
- * The first also saves a server's next data from being withheld.
+ * The first also saves a server's next data from being withheld. The others go on because a TIME-WAIT answers as a connection does.
+ * The other end's reset ends that TIME-WAIT, but may not pass the node.
  */
 #include "dataplane/machine/inject.h"
 #include "dataplane/sync/sources.h"
@@ -21,6 +22,8 @@ struct sync_probes {
 	uint64_t began_ms; /* 0: none is due */
 	uint64_t slice_ms;
 	uint32_t pass, next; /* over the flow table */
+	uint64_t *orphans;   /* a bit for each entry that was probed for its lost origin, until the last pass */
+	uint32_t orphan_room;
 	struct inject_sockets sockets;
 };
 

@@ -4,6 +4,8 @@
 What a takeover leaves behind on README.md's three nodes, if the holder's copies were held back. tests/site/scenes.py has the rush of
 new connections, and tests/unit/lbtables/director/proof_history_test.c the random histories.
 """
+import contextlib
+import json
 import time
 import unittest
 
@@ -18,28 +20,59 @@ from lab.members import START_S
 
 EACH = 10
 CLEAN_S = 30
+DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 
 
-class TakeoverTest(ClusterExample, unittest.TestCase):
+class Takeover(ClusterExample):
     keys = {"check": {"type": "none"}}
 
     def setUp(self):
         self.two.programs.stop()
         self.one.programs.stop()
-        self.listener = self.listen(self.one, 80)
-        self.node.reload({"services": [self.mesh["services"][0] | {"backends": self.mesh["services"][0]["backends"][:1]}]}, WAIT_S)
 
-    def open(self):
+    def open(self, listener, address, port):
         """Returns the client's socket and the server's."""
-        client = self.enterContext(connect(self.client, self.address, self.port))
-        server = self.enterContext(self.listener.accept()[0])
+        client = self.enterContext(connect(self.client, address, port))
+        server = self.enterContext(listener.accept()[0])
         for end in (client, server):
             end.settimeout(WAIT_S)
         return client, server
 
-    def active(self, host):
-        return sum(row["active"] for row in self.rows(host).values())
+    def close(self, pairs):
+        for client, server in pairs:
+            client.close()
+            self.assertEqual(server.recv(1), b"")
+            server.close()
 
+    def active(self, host):
+        return sum(row["active"] for row in json.loads(host.fairlead("backends", "--json")))
+
+    def ready_holder(self):
+        holder = self.serving_node()
+        wait_for(lambda: Balancers.metric(holder, "failover_ready"), START_S, "a successor is ready")
+        return holder
+
+    @contextlib.contextmanager
+    def power_cut(self, holder, copied):
+        """At the end of the block. The peers have the copied connections, and learn nothing of what the block does."""
+        wait_for(lambda: all(self.active(host) == len(copied) for host in self.lab.hosts), WAIT_S, "all nodes have the connections")
+        with switch.dropping(self.lab, switch.between(holder.name, None, switch.port("tcp", 4789))):
+            yield
+            Balancers.cut_power(holder)
+            self.struck = time.monotonic()
+
+    def assert_only_these_live(self, living):
+        successor = self.serving_node()
+        wait_for(lambda: self.active(successor) == len(living), self.struck + CLEAN_S - time.monotonic(), "the closed connections are gone")
+        print(f"{self.id()}: the closed connections were gone {time.monotonic() - self.struck:.1f} s after the power")
+        for client, server in living:
+            client.sendall(b"ping")
+            self.assertEqual(server.recv(100), b"ping")
+            server.sendall(b"pong")
+            self.assertEqual(client.recv(100), b"pong")
+
+
+class TakeoverTest(Takeover, unittest.TestCase):
     def assert_reset(self, ends):
         for end in ends:
             end.sendall(b"anybody?")
@@ -47,32 +80,40 @@ class TakeoverTest(ClusterExample, unittest.TestCase):
             self.assertRaises(ConnectionResetError, end.recv, 100)
 
     def test_takeover_keeps_the_living_and_ends_the_rest(self):
-        holder = self.serving_node()
-        wait_for(lambda: Balancers.metric(holder, "failover_ready"), START_S, "a successor is ready")
-        living, closed = ([self.open() for _ in range(count)] for count in (2 * EACH, EACH))
-        wait_for(lambda: all(self.active(host) == 3 * EACH for host in self.lab.hosts), WAIT_S, "all nodes have the connections")
-        with switch.dropping(self.lab, switch.between(holder.name, None, switch.port("tcp", 4789))):
-            for client, server in closed:
-                client.close()
-                self.assertEqual(server.recv(1), b"")
-                server.close()
-            lost = [self.open() for _ in range(EACH)]
-            Balancers.cut_power(holder)
-            struck = time.monotonic()
-        successor = self.serving_node()
+        place = (self.listen(self.one, 80), self.address, self.port)
+        self.node.reload({"services": [self.mesh["services"][0] | {"backends": self.mesh["services"][0]["backends"][:1]}]}, WAIT_S)
+        holder = self.ready_holder()
+        living, closed = ([self.open(*place) for _ in range(count)] for count in (2 * EACH, EACH))
+        with self.power_cut(holder, living + closed):
+            self.close(closed)
+            lost = [self.open(*place) for _ in range(EACH)]
+        self.serving_node()
 
         for client, server in living[:EACH]:
             server.sendall(b"news")
         for client, server in living[:EACH]:
             self.assertEqual(client.recv(100), b"news")
         self.assert_reset([end for pair in lost for end in pair])
-        wait_for(lambda: self.active(successor) == len(living), struck + CLEAN_S - time.monotonic(), "the closed connections are gone")
-        print(f"{self.id()}: the closed connections were gone {time.monotonic() - struck:.1f} s after the power")
-        for client, server in living:
-            client.sendall(b"ping")
-            self.assertEqual(server.recv(100), b"ping")
-            server.sendall(b"pong")
-            self.assertEqual(client.recv(100), b"pong")
+        self.assert_only_these_live(living)
+
+
+class OtherForwardingTest(Takeover, unittest.TestCase):
+    """These flows need no proof, so the successor probes them only because their node is lost."""
+
+    def test_takeover_ends_the_flows_of_nat_and_dr_that_neither_end_has(self):
+        web = self.mesh["services"][0] | {"backends": self.mesh["services"][0]["backends"][:1]}
+        plain = {key: value for key, value in web.items() if key != "sources"}
+        places = {"nat": (self.address, 9001), "dr": (self.family(DIRECT), 9002)}
+        services = [plain | {"name": forward, "forward": forward, "addresses": [address], "ports": [{"published": port}]}
+                    for forward, (address, port) in places.items()]
+        self.one.prepare("dr", vip=DIRECT).prepare("nat", via=GATEWAY)
+        self.node.reload({"services": [web, *services], "floating": [GATEWAY]}, WAIT_S)
+        holder = self.ready_holder()
+        listeners = {place: self.listen(self.one, place[1]) for place in places.values()}
+        living, closed = ([self.open(listener, *place) for place, listener in listeners.items() for _ in range(EACH)] for _ in range(2))
+        with self.power_cut(holder, living + closed):
+            self.close(closed)
+        self.assert_only_these_live(living)
 
 
 class TakeoverTcIpv6Test(TakeoverTest):
