@@ -125,13 +125,14 @@ lb_global int fl_watch_mesh(LB_ENV_HOOK *ctx, uint32_t what, uint32_t backend)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
 	struct lb_watching *w = FL_CPU(watching);
-	const uint8_t action = (uint8_t)what;
+	const uint8_t action = (uint8_t)what, reason = (uint8_t)(what >> 8);
+	const bool is_dropped = action == LB_DROP || action == LB_ICMP || action == LB_RESET;
 	uint16_t port_be = 0;
 
 	if (!config)
 		return 0;
-	w->packet = (struct lb_watched){.is_dropped = action == LB_DROP || action == LB_ICMP || action == LB_RESET};
-	w->sample = (struct lb_sample){.backend = backend, .hook = (uint8_t)(what >> 16), .reason = (uint8_t)(what >> 8)};
+	w->packet = (struct lb_watched){.is_dropped = is_dropped && reason != LB_REASON_TUNNEL_PROBE}; /* it has arrived */
+	w->sample = (struct lb_sample){.backend = backend, .hook = (uint8_t)(what >> 16), .reason = reason};
 	w->ip_at = LB_ETH_LEN;
 	if (fl_watch_read_ends(ctx, 0))
 		lb_env_read(&(struct lb_env){0}, ctx, LB_AT_L4 + LB_L4_DPORT, (uint8_t *)&port_be, sizeof(port_be));

@@ -12,7 +12,7 @@ from dpdk_test import needs_dpdk
 from failing_servers_test import ClusterExample
 from premises import WAIT_S
 from support import make_socket, wait_for
-from lab.machine import twin
+from lab.machine import endpoint, twin
 from lab.tools import BUILD, program
 
 WATCHERS_MAX = 4
@@ -28,13 +28,15 @@ class WatchTest(ClusterExample, unittest.TestCase):
         self.wait_states(active=2)
         self.holder = self.serving_node()
         self.watched = self.family(self.client.ip.rpartition(".")[0] + ".77")
-        self.add(self.client, "address", f"{self.watched}/64 dev eth0 nodad" if ":" in self.watched else f"{self.watched}/24 dev eth0")
+        secondary = "/64 dev eth0 nodad preferred_lft 0" if ":" in self.watched else "/24 dev eth0"
+        self.add(self.client, "address", self.watched + secondary)
         self.path = self.holder.folder / f"{self._testMethodName}.pcapng"
 
-    def start_watch(self, *words, path=None):
+    def start_watch(self, *words, path=None, under=()):
         path = path or self.path
         path.unlink(missing_ok=True)
-        process = self.holder.popen([program(BUILD, "fairlead"), "watch", "-w", path, *words], stderr=subprocess.PIPE, text=True)
+        process = self.holder.popen([*under, program(BUILD, "fairlead"), "watch", "-w", path, *words],
+                                    stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
         self.addCleanup(process.stderr.close)
         self.addCleanup(process.kill)
         wait_for(lambda: process.poll() is not None or (path.exists() and path.stat().st_size), WAIT_S, "the watch begins")
@@ -88,11 +90,25 @@ class WatchTest(ClusterExample, unittest.TestCase):
         self.assertEqual(len(dumped.splitlines()), sum(map(len, ways.values())))
 
     def test_server_filter(self):
-        with self.watching("--service", "web", "--server", self.family(self.one.ip)):
-            names = self.names(self.address, 30)
-        syns = [each for each in self.packets() if int(each.flags, 0) == SYN]
-        self.assertEqual(collections.Counter(each.destination for each in syns),
-                         {self.address: names.count("one"), self.family(self.one.ip): names.count("one")})
+        server = self.family(self.one.ip)
+        for name in (server, endpoint(server, 80)):
+            with self.watching("--service", "web", "--server", name):
+                names = self.names(self.address, 30)
+            syns = [each for each in self.packets() if int(each.flags, 0) == SYN]
+            self.assertEqual(collections.Counter(each.destination for each in syns),
+                             {self.address: names.count("one"), server: names.count("one")})
+
+    def test_nohup_keeps_it_through_a_logout(self):
+        process = self.start_watch("--client", self.watched, under=["nohup"])
+        process.send_signal(signal.SIGHUP)
+        for _ in range(2):
+            size = self.path.stat().st_size
+            self.fetch("/")
+            self.wait_closed()
+            wait_for(lambda: self.path.stat().st_size > size, WAIT_S, "the file grows")
+        self.assertIsNone(process.poll())
+        process.terminate()
+        process.wait(WAIT_S)
 
     def test_dropped_filter(self):
         with self.changed(allow=[self.family(self.client.ip)]), self.watching("--dropped"):
@@ -119,6 +135,14 @@ class WatchTest(ClusterExample, unittest.TestCase):
         with self.watching():
             self.names(self.address, 1)
         self.assertTrue(self.packets())
+
+    def test_z_detach_ends_it(self):
+        """It runs last, because its holder does not return."""
+        process = self.start_watch()
+        self.holder.daemon.kill(signal.SIGTERM, WAIT_S)
+        self.holder.fairlead("detach")
+        self.assertEqual(process.wait(WAIT_S), 1)
+        self.assertIn("the data plane was detached", process.stderr.read())
 
 
 class WatchTcIpv6Test(WatchTest):

@@ -33,16 +33,18 @@ static int set_client(const char *text, struct lb_watch_filter *filter, struct e
 	return 0;
 }
 
-/* The port that a server's row leaves to its service is 0. */
+/* A server without a port of its own has those of its service, and the connection log names it by them. */
 static bool is_named_by(const struct server_row *row, const char *text, uint16_t *port_be)
 {
+	const char *colon = strrchr(text, ':');
+	const uint16_t port = colon ? (uint16_t)strtoul(colon + 1, NULL, 10) : 0;
 	struct ip_address address;
 
 	*port_be = 0;
 	if (ip_address_parse(text, &address))
 		return ip_address_equals(address, row->address) || ip_address_equals(address, row->real);
-	*port_be = row->entry.port_be;
-	return !strcmp(text, row->name);
+	*port_be = row->entry.port_be ?: htons(port);
+	return !strcmp(text, row->name) || !strcmp(text, ip_endpoint_text(row->real, ntohs(*port_be)).text);
 }
 
 static int set_server(const struct show *s, const char *text, struct lb_watch_filter *filter, struct error *error)

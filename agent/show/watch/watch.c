@@ -147,6 +147,14 @@ static void tell_of_gaps(const struct dp_watcher *watcher)
 		fputs("fairlead: packets may be missing, because this command or its reader stood still for seconds\n", stderr);
 }
 
+/* nohup has made the command ignore it. */
+static bool ignores_hangup(void)
+{
+	struct sigaction old;
+
+	return !sigaction(SIGHUP, NULL, &old) && old.sa_handler == SIG_IGN;
+}
+
 static int watch(struct watching *w, struct error *error)
 {
 	struct dp_watcher watcher = {.filter = w->filter.in_kernel, .each = take_packet, .pause = take_pause, .context = w};
@@ -155,7 +163,8 @@ static int watch(struct watching *w, struct error *error)
 
 	sigaction(SIGINT, &action, NULL);
 	sigaction(SIGTERM, &action, NULL);
-	sigaction(SIGHUP, &action, NULL);
+	if (!ignores_hangup())
+		sigaction(SIGHUP, &action, NULL);
 	signal(SIGPIPE, SIG_IGN);
 	err = dp_watch(w->show->pin_dir, &watcher, error);
 	fflush(w->out);

@@ -20,10 +20,11 @@ struct watching {
 	const char *pin_dir;
 	struct dp_watcher *watcher;
 	struct lb_watches *all;
+	uint32_t map_id; /* of that table, which a growth keeps */
 	uint32_t slot;
 	uint64_t claim_ns, renewed_ns;
 	struct buffer buffer;
-	bool has_ended;
+	bool has_ended, is_detached;
 };
 
 /* NULL: errno says why not. */
@@ -42,6 +43,17 @@ static void *map_pinned(const char *pin_dir, enum xdp_map map, size_t size)
 	close(fd);
 	errno = err;
 	return table == MAP_FAILED ? NULL : table;
+}
+
+/* 0: there is none. */
+static uint32_t find_map_id(const char *pin_dir)
+{
+	struct bpf_map_info info = {0};
+	const int fd = pins_open_map(pin_dir, XDP_MAP_WATCHES, &info);
+
+	if (fd >= 0)
+		close(fd);
+	return info.id;
 }
 
 /* By the pin, because a growth renews the config. */
@@ -141,7 +153,7 @@ static int begin(struct watching *w, struct error *error)
 /* The packets that have come up to now are still the caller's. */
 static void end(struct watching *w)
 {
-	if (renew(w))
+	if (!w->is_detached && renew(w))
 		vacate(w->pin_dir, w->all, w->slot);
 	while (!w->has_ended && poll(&(struct pollfd){w->buffer.fd, POLLIN, 0}, 1, 0) > 0) {
 		w->renewed_ns = dp_clock_ns(CLOCK_MONOTONIC);
@@ -156,7 +168,12 @@ static bool follow(struct watching *w)
 	while (!w->has_ended && w->watcher->pause(w->watcher->context)) {
 		poll(&(struct pollfd){w->buffer.fd, POLLIN, 0}, 1, RENEW_MS);
 		buffer_consume(&w->buffer);
-		if (!w->has_ended && is_due(w) && !renew(w))
+		if (w->has_ended || !is_due(w))
+			continue;
+		w->is_detached = find_map_id(w->pin_dir) != w->map_id;
+		if (w->is_detached)
+			break;
+		if (!renew(w))
 			return false;
 	}
 	return true;
@@ -168,6 +185,7 @@ int dp_watch(const char *pin_dir, struct dp_watcher *watcher, struct error *erro
 	bool is_over = false;
 	int err = 0;
 
+	w.map_id = find_map_id(w.pin_dir);
 	w.all = map_pinned(w.pin_dir, XDP_MAP_WATCHES, sizeof(*w.all));
 	if (!w.all && errno == ENOENT)
 		return error_set(error, -ENOENT, "the data plane is of an earlier release; restart its daemon");
@@ -182,6 +200,8 @@ int dp_watch(const char *pin_dir, struct dp_watcher *watcher, struct error *erro
 		end(&w);
 	}
 	munmap(w.all, sizeof(*w.all));
+	if (w.is_detached)
+		return error_set(error, -ENODEV, "the data plane was detached; watch again once its daemon runs");
 	return err;
 }
 
