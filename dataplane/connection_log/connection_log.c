@@ -173,7 +173,7 @@ static void map_tables(struct connection_log *log)
 	log->generation = sizes.generation;
 	if (!xdp_maps_open(&log->maps, log->pin_dir, XDP_MAPS_GLANCE, NULL))
 		xdp_maps_reach_server_flows(&log->maps);
-	log->has_tables = log->maps.tables.director.conns;
+	log->has_tables = log->maps.tables.director.conns && !xdp_maps_reach_server_flows6(&log->maps);
 }
 
 static void release(struct connection_log *log)

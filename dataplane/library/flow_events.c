@@ -36,7 +36,7 @@ static uint32_t type_of(const struct flow_event *event, enum flow_end end)
 	const uint64_t added = event->conn.word & ~(uint64_t)event->detail;
 
 	if (event->type == LB_EVENT_OPENED)
-		return event->detail ? FAIRLEAD_FLOW_RETRIED : FAIRLEAD_FLOW_OPENED;
+		return event->detail == LB_OPENING_RETRY ? FAIRLEAD_FLOW_RETRIED : FAIRLEAD_FLOW_OPENED;
 	if (event->type == LB_EVENT_REFUSED)
 		return FAIRLEAD_FLOW_REFUSED;
 	if (event->type != LB_EVENT_CHANGED)

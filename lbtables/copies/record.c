@@ -116,7 +116,7 @@ bool copy_encode(const struct copies *c, const struct entry *e, enum copy_role r
 	if (copy->is_local && IN6_ARE_ADDR_EQUAL(&copy->ends.frontend, &copy->server)) /* that address goes to no other node */
 		return false;
 	/* The flows of a removed service or address only wait for their timeouts. */
-	if (!LB_ONCE(pool->members) && !LB_ONCE(pool->digest))
+	if (director_pool_is_removed(pool))
 		return false;
 	if (!(word & LB_CONN_BINDING) && IN6_IS_ADDR_UNSPECIFIED(&copy->ends.frontend))
 		return false;

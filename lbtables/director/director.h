@@ -96,6 +96,11 @@ int director_set_service(struct lb_director_tables *t, const struct director_ser
 uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const struct director_server *server);
 /* Removes the servers of all pools but these. keep: a bit for each of LB_POOLS_MAX. */
 void director_keep(struct lb_director_tables *t, const uint64_t *keep);
+/* Has director_keep left the pool out? Its flows then only wait for their timeouts. */
+static inline bool director_pool_is_removed(const struct lb_pool *pool)
+{
+	return !LB_ONCE(pool->members) && !LB_ONCE(pool->digest);
+}
 /*
  * For tables that cannot hold the old and the new state at once. The first removes the servers that a service is about to lose, and
  * a ring that is about to change its size, and returns the pool or 0. The second joins the free cells.

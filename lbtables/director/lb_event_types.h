@@ -14,7 +14,7 @@ enum { LB_EVENT_SLOTS = 1 << 16 }; /* a third of a second at 50,000 connections 
 
 enum lb_event_type {
 	LB_EVENT_NONE,
-	LB_EVENT_OPENED,       /* detail: 1 for a retry */
+	LB_EVENT_OPENED,       /* detail: enum lb_opening */
 	LB_EVENT_CHANGED,      /* a state; detail: the flags of the old word */
 	LB_EVENT_REFUSED,      /* the entry has only its key; detail: reason << LB_EVENT_REASON_SHIFT | pool */
 	LB_EVENT_CLIENT_SPOKE, /* on an unproven flow (lb_proof.h) */
@@ -22,6 +22,7 @@ enum lb_event_type {
 	LB_EVENT_ADDRESSES,    /* the IPv6 ones of the event before it */
 };
 enum { LB_EVENT_REASON_SHIFT = 16 };
+enum lb_opening { LB_OPENING_FIRST, LB_OPENING_RETRY, LB_OPENING_ADOPTION /* of a connection that has begun elsewhere */ };
 
 /*
  *   trailer  63        32 31      8 7          6     0

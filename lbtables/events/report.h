@@ -13,6 +13,7 @@ enum flow_end {
 	FLOW_END_SERVER_CLOSED,
 	FLOW_END_CLOSED, /* by an end that the node does not know */
 	FLOW_END_IDLE,
+	FLOW_END_FORWARDED, /* a datagram of udp_per_datagram, whose entry is gone before any reply */
 	FLOW_END_MOVED,
 	/* From here on they are errors. */
 	FLOW_END_CLIENT_RESET,
@@ -22,6 +23,7 @@ enum flow_end {
 	FLOW_END_SERVER_SILENT,
 	FLOW_END_CLIENT_SILENT,
 	FLOW_END_TIMEOUT,
+	FLOW_END_SERVICE_REMOVED,
 	FLOW_END_UNKNOWN,
 	/* From here on the client has got no flow. */
 	FLOW_END_NO_SERVER,

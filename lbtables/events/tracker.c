@@ -78,8 +78,10 @@ static void finish_replaced(struct tracker *t, struct open_flow *flow)
 
 static void take_opened(struct tracker *t, struct open_flow *flow, const struct flow_event *event)
 {
-	const bool is_retry = event->detail;
+	const bool is_retry = event->detail == LB_OPENING_RETRY;
 
+	if (event->detail == LB_OPENING_ADOPTION) /* its entry looks like a handshake's, and only its end gets a report */
+		return;
 	if (flow && flow->began_ns && !is_retry && !is_waiting(flow)) {
 		finish_replaced(t, flow);
 		flow = NULL;
@@ -97,7 +99,7 @@ static void take_opened(struct tracker *t, struct open_flow *flow, const struct 
 	flow->is_overdue = false;
 }
 
-/* For a flow whose beginning the tracker has not seen. */
+/* For a flow whose beginning the tracker has not seen, or that is one packet. */
 static void take_end_alone(struct tracker *t, const struct flow_event *event, enum flow_end end)
 {
 	const struct lb_conn6 whole = flow_event_whole(&t->tables->director, event);
@@ -105,7 +107,7 @@ static void take_end_alone(struct tracker *t, const struct flow_event *event, en
 
 	made.end = end;
 	made.ended_ns = event->time_ns;
-	if (event->type == LB_EVENT_REFUSED)
+	if (event->type != LB_EVENT_CHANGED)
 		made.began_ns = event->time_ns;
 	report(t, &made);
 }
@@ -148,6 +150,11 @@ static void take_inherited(struct tracker *t, const struct flow_event *event)
 		open_flows_add(&t->flows, &event->conn, &whole);
 }
 
+static bool is_single_datagram(const struct tracker *t, uint64_t word)
+{
+	return (word & LB_CONN_UDP) && (LB_ONCE(t->tables->director.pools[pool_of(t, word)].options) & LB_POOL_PER_DATAGRAM);
+}
+
 static void take(struct tracker *t, const struct flow_event *event)
 {
 	struct open_flow *flow;
@@ -157,7 +164,9 @@ static void take(struct tracker *t, const struct flow_event *event)
 	if (log_of(t, flow_event_pool(event) ?: pool_of(t, event->conn.word)) == LB_LOG_OFF)
 		return;
 	flow = open_flows_find(&t->flows, &event->conn, &event->whole);
-	if (event->type == LB_EVENT_OPENED)
+	if (event->type == LB_EVENT_OPENED && is_single_datagram(t, event->conn.word))
+		take_end_alone(t, event, FLOW_END_FORWARDED);
+	else if (event->type == LB_EVENT_OPENED)
 		take_opened(t, flow, event);
 	else if (event->type == LB_EVENT_CHANGED)
 		take_changed(t, flow, event);
@@ -199,6 +208,7 @@ static void look_at(struct tracker *t, struct open_flow *flow, uint64_t now_ns)
 	struct entry e = {.conn = flow->conn, .whole = flow->whole};
 	const bool is_there = entry_find(&env, e, &e) && has_same_translation(&e.conn, &flow->conn);
 	const bool is_elsewhere = lb_conn_is_elsewhere(&env, flow->conn.word);
+	const bool is_removed = director_pool_is_removed(&env.tables->pools[pool_of(t, flow->conn.word)]);
 
 	if (log_of(t, pool_of(t, flow->conn.word)) == LB_LOG_OFF) {
 		open_flows_remove(&t->flows, flow);
@@ -206,10 +216,12 @@ static void look_at(struct tracker *t, struct open_flow *flow, uint64_t now_ns)
 	}
 	if (is_there)
 		flow->conn.word = e.conn.word;
-	flow->is_overdue = !is_there || is_elsewhere || is_over(e.conn.word, lb_conn_idle(e.conn.word, now));
+	flow->is_overdue = !is_there || is_elsewhere || is_removed || is_over(e.conn.word, lb_conn_idle(e.conn.word, now));
 	if (!flow->is_overdue || !was_overdue)
 		return;
-	if (is_elsewhere)
+	if (is_removed && !lb_conn_has_ended(flow->conn.word))
+		finish(t, flow, FLOW_END_SERVICE_REMOVED, now_ns);
+	else if (is_elsewhere)
 		finish(t, flow, FLOW_END_MOVED, now_ns);
 	else if (is_there)
 		finish_by_word(t, flow);
@@ -239,6 +251,8 @@ static bool is_own_and_open(struct lb_env *env, uint64_t word)
 {
 	if ((word & (LB_CONN_LIVE | LB_CONN_REPLY | LB_CONN_BINDING | LB_CONN_UNPROVEN)) != LB_CONN_LIVE ||
 	    lb_conn_is_elsewhere(env, word))
+		return false;
+	if (director_pool_is_removed(lb_conn_pool(env, word))) /* it has had its line */
 		return false;
 	return (word & LB_CONN_UDP) || lb_conn_is_open(word);
 }

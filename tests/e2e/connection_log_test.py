@@ -13,24 +13,31 @@ import re
 import signal
 import socket
 import struct
+import subprocess
 import time
 import unittest
 
 from dpdk_test import needs_dpdk
 from failing_servers_test import IS_LONG, ClusterExample
 from failover import Balancers
+from growth_peers_test import has_full_table
+from growth_test import FIRST_ENTRIES
 from premises import WAIT_S
-from support import Http, connect, wait_for
+from support import Http, connect, make_socket, wait_for
+from lab.forger import Forger
 from lab.machine import endpoint, twin
 from lab.members import START_S
+from lab.tools import BUILD, program
 
 FOLDER = "/run/connections"
 LOG = f"{FOLDER}/log"
 CONNECTIONS = 100_000 if IS_LONG else 3000
+OTHER_CLIENT, SINK_PORT = "198.51.100.77", 9000
+LOOKS_S = 2.5  # in which the daemon logs a flow whose end no event has told of
 QUEUE_LINES = 80_000  # more than the daemon keeps for a reader that is stuck
 
 
-class LogTest(ClusterExample, unittest.TestCase):
+class Logging(ClusterExample):
     keys, arguments = {"log": "all"}, ("--connection-log", LOG)
 
     def start(self, server):
@@ -73,6 +80,8 @@ class LogTest(ClusterExample, unittest.TestCase):
     def counted(self, name):
         return Balancers.metric(self.holder, f"connection_log_{name}")
 
+
+class LogTest(Logging, unittest.TestCase):
     def nginx_lines(self):
         """(server, source) of each request."""
         return [(endpoint(self.family(server.ip), 80), endpoint(*line.split()[:2]))
@@ -98,6 +107,18 @@ class LogTest(ClusterExample, unittest.TestCase):
             made.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
             own = endpoint(*made.getsockname()[:2])
         self.assertEqual(self.line_of(own)["end"], "client_reset")
+
+    def test_connection_from_before_the_log_has_one_line(self):
+        with self.changed(log="off"):
+            http = self.enterContext(Http(self.client, self.address, self.port))
+            _, source = http.whoami()
+        own = endpoint(*http.socket.getsockname()[:2])
+        self.load(1000, rate=500)  # meanwhile the daemon looks for open connections
+        http.close()
+        line = self.line_of(own)
+        self.assertEqual((re.sub(r"[][]", "", line["source"]), line["end"], line["duration_ms"]), (source, "client_closed", None))
+        time.sleep(LOOKS_S)
+        self.assertEqual(len(self.lines()), 1001)
 
     def test_errors_has_only_the_retried_and_the_refused(self):
         with self.changed(log="errors"):
@@ -165,6 +186,39 @@ class LogTest(ClusterExample, unittest.TestCase):
             http.whoami()
         line = self.line_of(own, successor)
         self.assertEqual((re.sub(r"[][]", "", line["source"]), line["end"], line["duration_ms"]), (source, "client_closed", None))
+
+
+class GrowthTest(Logging, unittest.TestCase):
+    arguments = (*Logging.arguments, "--no-containers")
+
+    def test_log_and_watch_go_on_while_the_table_grows(self):
+        self.assertFalse(has_full_table(self.holder))
+        http = self.enterContext(Http(self.client, self.address, self.port))
+        http.whoami()
+        own = endpoint(*http.socket.getsockname()[:2])
+        watch = self.holder.popen([program(BUILD, "fairlead"), "watch", "--client", OTHER_CLIENT, "--limit", "1"], stdout=subprocess.DEVNULL)
+        self.addCleanup(watch.kill)
+        self.add(self.client, "address", f"{OTHER_CLIENT}/24 dev eth0")
+        self.node.reload({"services": [self.mesh["services"][0], self.sink()]}, WAIT_S)
+        with Forger(self.one, self.holder) as forger:
+            forger.send(self.client.ip, self.address, ((10000 + n, SINK_PORT) for n in range(FIRST_ENTRIES // 6)), 0)
+        count = 0
+        while not has_full_table(self.holder):
+            self.assertLess(count, 100_000, "the table grows")
+            self.load(500, rate=1000)
+            count += 500
+        self.assertIsNone(watch.poll())
+        with make_socket(self.client, port=0, address=OTHER_CLIENT) as made:
+            made.connect((self.address, self.port))
+        self.assertEqual(watch.wait(WAIT_S), 0)
+        http.close()
+        self.assertIsNotNone(self.line_of(own)["duration_ms"])
+        time.sleep(LOOKS_S)
+        self.assertEqual(collections.Counter(line["end"] for line in self.lines()), {"server_closed": count, "client_closed": 2})
+
+    def sink(self):
+        return self.mesh["services"][0] | {"name": "sink", "ports": [{"published": SINK_PORT, "protocol": "udp"}], "log": "off",
+                                           "check": {"type": "none"}}
 
 
 class LogTcIpv6Test(LogTest):

@@ -10,7 +10,6 @@ from balancers import Cluster
 from dpdk_test import needs_dpdk
 from failover import FRONT
 from forging import Forging
-from lab.forger import ACK, SYN
 from growth_test import FIRST_ENTRIES
 from lasting_counters import METRICS, Counters
 from premises import WAIT_S, Premises
@@ -18,6 +17,7 @@ from support import wait_for
 from lab import bundle, image, releases
 from lab.announced import announced
 from lab.connections import Connections
+from lab.forger import ACK, SYN
 from lab.kernel_memory import KernelMemory, entries
 from lab.members import START_S, make_members
 from lab.servers import HTTP, LINES, service

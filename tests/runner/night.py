@@ -124,6 +124,7 @@ LONGER = (
     "e2e/check_groups_test.GroupsTest.test_seeded_history_*",  # its other cases
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
         "BothRoles", "CheckWays", "Ecmp", "FlowEnds", "ForwardDr", "ForwardLocal", "ForwardNat", "Offers", "Pair")),
+    "e2e/connection_log_test.GrowthTest",  # LogTest, growth_peers_test
     "e2e/connection_log_test.LogTest.test_stuck_*",  # test_full_disk_costs_no_connection
     "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # swarm_test.LoadTest
     "e2e/connections_test.StaticTest.test_adding_backends_*",  # change_test

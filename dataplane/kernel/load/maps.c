@@ -271,6 +271,14 @@ void xdp_maps_reach_server_flows(struct xdp_maps *m)
 		fill_tables(m);
 }
 
+int xdp_maps_reach_server_flows6(struct xdp_maps *m)
+{
+	const int err = m->entries[XDP_MAP_CONNS6] && !m->at[XDP_MAP_CONNS6] ? map_table(m, XDP_MAP_CONNS6) : 0;
+
+	fill_tables(m);
+	return err;
+}
+
 static void begin(struct xdp_maps *m, enum xdp_maps_mode mode)
 {
 	for (int i = 0; !m->cpus && i < XDP_MAP_COUNT; i++)

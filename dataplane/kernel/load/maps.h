@@ -65,6 +65,8 @@ int xdp_maps_wake_servers(struct xdp_maps *maps);
 
 /* For a glance. After a failure, tables.director.conns stays NULL. */
 void xdp_maps_reach_server_flows(struct xdp_maps *m);
+/* After that, for a reader that needs their IPv6 addresses too. */
+int xdp_maps_reach_server_flows6(struct xdp_maps *m);
 /* Maps fl_floods until xdp_maps_close, in any mode also for writing. NULL: errno says why not. */
 struct lb_floods *xdp_maps_floods(struct xdp_maps *maps);
 /* Maps the flows, loads and bindings until the next xdp_maps_rest. */

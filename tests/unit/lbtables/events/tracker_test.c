@@ -198,6 +198,62 @@ static void only_errors_and_retries_have_one(void **state)
 	play(DIRECTOR_LOGS_ERRORS, LB_FORWARD_FULLNAT);
 }
 
+static void a_datagram_that_is_scheduled_alone_is_no_error(void **state)
+{
+	(void)state;
+	follow(DIRECTOR_LOGS_ALL | LB_POOL_PER_DATAGRAM, LB_FORWARD_FULLNAT);
+	for (int i = 0; i < 10; i++) {
+		send_datagram(true);
+		expected[i].end = FLOW_END_FORWARDED;
+		work();
+		assert_int_equal(expected[i].reports, 1);
+	}
+	conclude(DIRECTOR_LOGS_ALL);
+}
+
+static void a_removed_services_connection_has_its_report_at_once(void **state)
+{
+	const uint64_t none[LB_POOLS_MAX / 64] = {0};
+	struct expected *e;
+	struct dialogue c;
+
+	(void)state;
+	follow(DIRECTOR_LOGS_ALL, LB_FORWARD_FULLNAT);
+	e = connect_client(&c);
+	e->end = FLOW_END_SERVICE_REMOVED;
+	director_keep(&bed->tables.director, none);
+	for (int second = 0; second < 3; second++) {
+		work();
+		pass(1);
+	}
+	assert_int_equal(e->reports, 1);
+	tracker_adopt(&tracker, 0, bed->tables.director.groups); /* as the next daemon does */
+	conclude(DIRECTOR_LOGS_ALL);
+}
+
+static void an_adopted_connection_is_no_failed_handshake(void **state)
+{
+	struct expected *e;
+	struct outcome o;
+
+	(void)state;
+	follow(DIRECTOR_LOGS_ALL, LB_FORWARD_NAT);
+	serve(BALANCING_MH, LB_FORWARD_NAT, "111");
+	e = expect(FLOW_END_CLIENT_RESET);
+	e->began_ns = 0;
+	o = bed_request(bed, client(0), TCP_ACK);
+	e->seen = o.tuple;
+	for (int second = 0; second < 20; second++) {
+		work();
+		pass(1);
+	}
+	assert_int_equal(e->reports, 0);
+	bed_reply(bed, &o, TCP_ACK);
+	bed_request(bed, client(0), TCP_ACK);
+	bed_request(bed, client(0), TCP_RST | TCP_ACK);
+	conclude(DIRECTOR_LOGS_ALL);
+}
+
 static void a_line_has_all_fields(void **state)
 {
 	const struct flow_endpoint client = {ip_address_of6((struct in6_addr){.s6_addr = {0x20, 1, 0xd, 0xb8, [15] = 7}}), 40000};
@@ -214,7 +270,11 @@ static void a_line_has_all_fields(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {CASE(each_flow_has_one_report), CASE(only_errors_and_retries_have_one),
+	const struct CMUnitTest tests[] = {CASE(each_flow_has_one_report),
+					   CASE(only_errors_and_retries_have_one),
+					   CASE(a_datagram_that_is_scheduled_alone_is_no_error),
+					   CASE(a_removed_services_connection_has_its_report_at_once),
+					   CASE(an_adopted_connection_is_no_failed_handshake),
 					   CASE(a_line_has_all_fields)};
 
 	seed = bed_seed();
