@@ -51,8 +51,9 @@ static __always_inline bool fl_watch_copy(LB_ENV_HOOK *ctx, void *buffer, const 
 	if (!sample)
 		return false;
 	*sample = w->sample;
-	length = lb_syn_within(w->sample.length < room ? w->sample.length : room, 1, room);
-	if (length && !lb_env_read(&(struct lb_env){0}, ctx, w->ip_at, (uint8_t *)(sample + 1), (uint32_t)length))
+	length = w->sample.length < room ? w->sample.length : room;
+	length = lb_syn_within(length - 1, 0, room - 1) + 1; /* Linux 6.1's verifier learns nothing from a test for 0 */
+	if (!lb_env_read(&(struct lb_env){0}, ctx, w->ip_at, (uint8_t *)(sample + 1), (uint32_t)length))
 		bpf_ringbuf_submit(sample, 0);
 	else
 		bpf_ringbuf_discard(sample, 0);
