@@ -10,12 +10,14 @@ enum {
 	SLICE_MS = 2,
 	PROBES_A_SLICE = 100,
 	ENTRIES_A_SLICE = 1 << 16,
-	FIRST_PASS_WITH_SYN = 2,
 };
 
 /* The last two meet the end of a TIME-WAIT, and of a firewall's memory of one. */
-static const uint32_t pass_begins_ms[] = {0, 1000, 4000, 10000, 20000, 70000, 130000};
-enum { PASSES = sizeof(pass_begins_ms) / sizeof(pass_begins_ms[0]) };
+static const struct {
+	uint32_t begins_ms;
+	bool sends_syn; /* for an unproven flow */
+} passes[] = {{0, false}, {1000, false}, {4000, true}, {10000, true}, {20000, true}, {70000, false}, {130000, true}};
+enum { PASSES = sizeof(passes) / sizeof(passes[0]) };
 
 void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms)
 {
@@ -23,7 +25,10 @@ void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms)
 	probes->pass = probes->next = 0;
 }
 
-/* A server's conntrack drops an ACK with wrong numbers, but lets a SYN pass. */
+/*
+ * A server's conntrack drops an ACK with wrong numbers, but lets a SYN pass. A TIME-WAIT accepts a SYN whose number is above its own,
+ * and so one of two that lie half the range apart.
+ */
 static void probe_server(struct sync_probes *probes, const struct copies *c, const struct entry *client, bool sends_syn)
 {
 	const struct lb_server *server = &c->tables->director.servers[lb_conn_server(client->conn.word)];
@@ -32,7 +37,7 @@ static void probe_server(struct sync_probes *probes, const struct copies *c, con
 				       .from_port = ntohs((uint16_t)client->conn.to_ports),
 				       .to_port = ntohs((uint16_t)(client->conn.to_ports >> 16)),
 				       .tcp_flags = sends_syn ? LB_TCP_SYN : LB_TCP_ACK,
-				       .sequence = LB_PROOF_PROBE_NUMBER};
+				       .sequence = probes->pass % 2 ? (uint32_t)-LB_PROOF_PROBE_NUMBER : LB_PROOF_PROBE_NUMBER};
 
 	(void)inject_send_by(&probes->sockets, &packet);
 }
@@ -59,7 +64,7 @@ static bool probe_unproven(struct sync_probes *probes, const struct copies *c, c
 	client = entry_opposite(&reply);
 	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
 		return false;
-	probe_server(probes, c, &client, probes->pass >= FIRST_PASS_WITH_SYN && probes->pass % 2 == 0);
+	probe_server(probes, c, &client, passes[probes->pass].sends_syn);
 	return true;
 }
 
@@ -133,8 +138,8 @@ uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, co
 
 	if (!probes->began_ms)
 		return UINT64_MAX;
-	if (now_ms < probes->began_ms + pass_begins_ms[probes->pass])
-		return probes->began_ms + pass_begins_ms[probes->pass];
+	if (now_ms < probes->began_ms + passes[probes->pass].begins_ms)
+		return probes->began_ms + passes[probes->pass].begins_ms;
 	if (now_ms < probes->slice_ms + SLICE_MS)
 		return probes->slice_ms + SLICE_MS;
 	probes->slice_ms = now_ms;

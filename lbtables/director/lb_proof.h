@@ -108,8 +108,9 @@ lb_cold int lb_proof_refutes_request(struct lb_env *env, struct lb_directed *d)
 lb_inline bool lb_proof_accepts_probe(const struct lb_directed *d)
 {
 	const struct lb_numbers *n = &d->segment.numbers;
+	const bool answers_probe = (n->ack & 0x7fffffffU) == LB_PROOF_PROBE_NUMBER + 1U;
 
-	return (n->flags & LB_TCP_SYN) && n->ack == LB_PROOF_PROBE_NUMBER + 1U && (d->flow.conn.word & LB_CONN_ESTABLISHED);
+	return (n->flags & LB_TCP_SYN) && answers_probe && (d->flow.conn.word & LB_CONN_ESTABLISHED);
 }
 
 /* It keeps the server's numbers, because the client's firewall would drop any others. */

@@ -8,7 +8,7 @@
 enum {
 	LB_PROOF_IN_FLIGHT_MAX = 1 << 27, /* bytes; twenty times Linux's largest default window */
 	LB_TICKS_PROOF = 8,               /* for so long the server's numbers count */
-	LB_PROOF_PROBE_NUMBER = 1 << 30,  /* of the daemon's SYNs (dataplane/sync/probes.h) */
+	LB_PROOF_PROBE_NUMBER = 1 << 30,  /* of the daemon's SYNs (dataplane/sync/probes.h), or its negative */
 };
 
 /* What one end has last said. */
@@ -49,13 +49,18 @@ lb_inline struct lb_said lb_said_of_segment(const struct lb_numbers *n)
 
 enum lb_proof { LB_PROOF_LACKING, LB_PROOF_GIVEN, LB_PROOF_REFUTED };
 
+lb_inline bool lb_proof_are_apart(uint32_t a, uint32_t b)
+{
+	return a - b + LB_PROOF_IN_FLIGHT_MAX > 2U * LB_PROOF_IN_FLIGHT_MAX;
+}
+
 /*
  * The ends of one connection agree exactly in a direction that has nothing in flight, and at each retransmission. A keep-alive lies
- * one below. Only the client's numbers can refute, because a server's follow on from its last connection on the same port.
+ * one below. Near numbers prove nothing, because an end's follow on from its last connection between the same ports.
  */
 lb_inline int lb_proof_judge(struct lb_said client, struct lb_said server)
 {
-	if (server.ack - client.seq + LB_PROOF_IN_FLIGHT_MAX > 2U * LB_PROOF_IN_FLIGHT_MAX)
+	if (lb_proof_are_apart(server.ack, client.seq) || lb_proof_are_apart(client.ack, server.seq))
 		return LB_PROOF_REFUTED;
 	if (server.ack - client.seq <= 1 || server.ack == client.end || client.ack - server.seq <= 1)
 		return LB_PROOF_GIVEN;

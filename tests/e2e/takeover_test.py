@@ -20,6 +20,7 @@ from lab.members import START_S
 
 EACH = 10
 CLEAN_S = 30
+RETURN_S = 3.5  # a client that uses its port again any sooner gets its former source port, which fits the copy
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 
 
@@ -30,19 +31,19 @@ class Takeover(ClusterExample):
         self.two.programs.stop()
         self.one.programs.stop()
 
-    def open(self, listener, address, port):
+    def open(self, listener, address, port, client_port=None):
         """Returns the client's socket and the server's."""
-        client = self.enterContext(connect(self.client, address, port))
+        client = self.enterContext(connect(self.client, address, port, client_port))
         server = self.enterContext(listener.accept()[0])
         for end in (client, server):
             end.settimeout(WAIT_S)
         return client, server
 
     def close(self, pairs):
-        for client, server in pairs:
-            client.close()
-            self.assertEqual(server.recv(1), b"")
-            server.close()
+        for first, second in pairs:
+            first.close()
+            self.assertEqual(second.recv(1), b"")
+            second.close()
 
     def active(self, host):
         return sum(row["active"] for row in json.loads(host.fairlead("backends", "--json")))
@@ -73,28 +74,38 @@ class Takeover(ClusterExample):
 
 
 class TakeoverTest(Takeover, unittest.TestCase):
-    def assert_reset(self, ends):
+    @contextlib.contextmanager
+    def expecting_resets(self, ends):
+        """The ends send before the block."""
+        waiting = []
         for end in ends:
-            end.sendall(b"anybody?")
-        for end in ends:
+            with contextlib.suppress(ConnectionResetError):  # it has answered a probe already
+                end.sendall(b"anybody?")
+                waiting.append(end)
+        yield
+        for end in waiting:
+            end.settimeout(CLEAN_S)
             self.assertRaises(ConnectionResetError, end.recv, 100)
 
     def test_takeover_keeps_the_living_and_ends_the_rest(self):
         place = (self.listen(self.one, 80), self.address, self.port)
         self.node.reload({"services": [self.mesh["services"][0] | {"backends": self.mesh["services"][0]["backends"][:1]}]}, WAIT_S)
         holder = self.ready_holder()
-        living, closed = ([self.open(*place) for _ in range(count)] for count in (2 * EACH, EACH))
-        with self.power_cut(holder, living + closed):
+        living, closed, former = ([self.open(*place) for _ in range(count)] for count in (2 * EACH, EACH, 3 * EACH))
+        used_ports = [client.getsockname()[1] for client, _ in former]
+        with self.power_cut(holder, living + closed + former):
             self.close(closed)
-            lost = [self.open(*place) for _ in range(EACH)]
+            self.close([(server, client) for client, server in former])
+            time.sleep(RETURN_S)
+            lost = [self.open(*place, client_port) for client_port in [None] * EACH + used_ports]
         self.serving_node()
 
         for client, server in living[:EACH]:
             server.sendall(b"news")
         for client, server in living[:EACH]:
             self.assertEqual(client.recv(100), b"news")
-        self.assert_reset([end for pair in lost for end in pair])
-        self.assert_only_these_live(living)
+        with self.expecting_resets([end for pair in lost for end in pair]):
+            self.assert_only_these_live(living)
 
 
 class OtherForwardingTest(Takeover, unittest.TestCase):
