@@ -18,7 +18,7 @@ SANITIZED_AGAIN = tuple(f"asan/{name}" for name in (
     "api", "director_site", "raft_disk", "raft_disk_crash", "raft_disk_recover", "raft_linear", "tables", "tables_given", "tables_kill",
     "tables_regions", "director_abandoned", "director_failover", "director_handover", "director_leases", "director_loans_history",
     "director_proof_history", "director_stale_copies",
-    "election", "election_histories", "mesh_cluster", "schedulers", "user_history"))
+    "election", "election_histories", "events_reader", "mesh_cluster", "schedulers", "user_history"))
 
 # Tests of the tests, and of benchmarks.
 UNITS = ("unit/raft_mutants", "unit/raft_mutations", "unit/packet", "unit/bench_connections")

@@ -17,6 +17,7 @@ from .plan import LAYOUTS
 LONG_S = 14  # longer than a health check needs to fail, and than any patience of the election
 BRIEF_S = 4
 RUSH = 1500
+ALL_PORTS_S = 90  # after which a rush has used each source port to both servers, and takes ports that have just closed
 RECOVERY_S = 3  # a node that boots takes one of the lab's CPUs, so it waits until the clients have caught up
 POWER_CUTS = int(os.environ.get("FL_CUTS", 20))
 BALLAST_FLOWS = 400_000
@@ -74,7 +75,7 @@ def rush_with_full_table(site):
 @scene(rush=RUSH)
 def rush_with_late_copies(site):
     """The copies are held back while the holder gives their ports to other clients, and then it loses power."""
-    time.sleep(LONG_S)
+    time.sleep(ALL_PORTS_S)
     for _ in range(3):
         holder = site.holder
         with event(site, "the holder's copies are lost, and then its power", LOSSY):

@@ -7,8 +7,8 @@
  *   - A connection that all nodes had before the takeover delivers its payload afterwards.
  *
  * Half of the histories are behind ECMP, where a client's segments pass any node. In half each node has its share of the ports. In
- * the others it uses all, as a holder does that has borrowed them. UDP has no numbers, so there its promise holds for one takeover
- * in a timeout. FL_SEED, FL_ROUNDS.
+ * the others it uses all, as a holder does that has borrowed them. UDP has no numbers, so it lacks the first promise in the cases of
+ * may_confuse_udp. FL_SEED, FL_ROUNDS.
  */
 #include <stdio.h>
 
@@ -48,7 +48,7 @@ struct segment {
 static struct peers all;
 static struct socket clients[CLIENTS], servers[2 * 65536]; /* by the port that they see; UDP has the second half */
 static uint32_t holder, connections;
-static uint64_t timely_since_ms, took_over_ms, udp_is_safe_ms;
+static uint64_t timely_since_ms, took_over_ms, udp_is_safe_ms, held_until_ms[NODES];
 static bool is_ecmp, has_shares, has_ipv6_clients, has_ipv6_server;
 static struct {
 	uint32_t takeovers, delivered, withheld, former_clients, survived;
@@ -357,15 +357,26 @@ static bool is_elsewhere(const void *context, uint32_t source_be)
 	return true;
 }
 
+/*
+ * docs/failover.md, "Source ports": borrowed ports at a second takeover within a timeout, and a source that returns to a node which
+ * has missed the last packets of its own flows.
+ */
+static bool may_confuse_udp(uint32_t successor)
+{
+	if (!has_shares && all.now_ms < took_over_ms + UDP_LIFE_MS)
+		return true;
+	return all.now_ms < timely_since_ms && all.now_ms < held_until_ms[successor] + UDP_LIFE_MS;
+}
+
 /* The holder loses its power, or only its link, and returns as a standby. */
 static void take_over(void)
 {
 	const uint32_t former = holder;
 
-	if (!has_shares && all.now_ms < took_over_ms + UDP_LIFE_MS)
-		udp_is_safe_ms = all.now_ms + UDP_LIFE_MS;
-	took_over_ms = all.now_ms;
 	holder = (former + 1 + below(NODES - 1)) % NODES;
+	if (may_confuse_udp(holder))
+		udp_is_safe_ms = all.now_ms + UDP_LIFE_MS;
+	took_over_ms = held_until_ms[former] = all.now_ms;
 	if (below(2)) {
 		peers_power_off(&all, former);
 		boot(former);
