@@ -399,6 +399,15 @@ lb_inline int lb_track_request_datagram(struct lb_env *env, struct lb_directed *
 	return LB_DIRECT_OPEN;
 }
 
+/*
+ * For a client's segment that may be of a later connection, whose copy has not come. A finished flow serves only a repeated FIN. Its
+ * server's TIME-WAIT would answer other data by an ACK, for a minute.
+ */
+lb_inline bool lb_track_is_of_lost_connection(const struct lb_directed *d)
+{
+	return lb_conn_is_finished(d->flow.conn.word) && d->segment.numbers.payload && !(d->segment.numbers.flags & LB_TCP_FIN);
+}
+
 /* lb_track for a client's packet. */
 lb_cold int lb_track_request(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_directed *d)
 {
@@ -408,10 +417,14 @@ lb_cold int lb_track_request(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_di
 		return LB_DIRECT_DROP;
 	if (d->flow.conn.word & LB_CONN_UDP)
 		return lb_track_request_datagram(env, d);
-	if (lb_direct_may_be_stale(env, d) && lb_open_awaits_copy(env, d))
-		return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
 	if (!lb_segment_read(env, hook, &d->segment))
 		return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
+	if (lb_direct_may_be_stale(env, d)) {
+		if (lb_open_awaits_copy(env, d))
+			return lb_direct_drop(d, LB_REASON_AWAITS_COPY);
+		if (lb_track_is_of_lost_connection(d))
+			return lb_direct_reset(d);
+	}
 	action = d->opening ? lb_track_second_syn(env, d) : LB_DIRECT_TRACK;
 	if (action != LB_DIRECT_TRACK)
 		return action;

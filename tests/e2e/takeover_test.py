@@ -53,10 +53,13 @@ class Takeover(ClusterExample):
         wait_for(lambda: Balancers.metric(holder, "failover_ready"), START_S, "a successor is ready")
         return holder
 
+    def wait_copied(self, pairs):
+        wait_for(lambda: all(self.active(host) == len(pairs) for host in self.lab.hosts), WAIT_S, "all nodes have just these connections")
+
     @contextlib.contextmanager
     def power_cut(self, holder, copied):
         """At the end of the block. The peers have the copied connections, and learn nothing of what the block does."""
-        wait_for(lambda: all(self.active(host) == len(copied) for host in self.lab.hosts), WAIT_S, "all nodes have the connections")
+        self.wait_copied(copied)
         with switch.dropping(self.lab, switch.between(holder.name, None, switch.port("tcp", 4789))):
             yield
             Balancers.cut_power(holder)
@@ -93,9 +96,11 @@ class TakeoverTest(Takeover, unittest.TestCase):
         holder = self.ready_holder()
         living, closed, former = ([self.open(*place) for _ in range(count)] for count in (2 * EACH, EACH, 3 * EACH))
         used_ports = [client.getsockname()[1] for client, _ in former]
-        with self.power_cut(holder, living + closed + former):
-            self.close(closed)
-            self.close([(server, client) for client, server in former])
+        server_first = [(server, client) for client, server in former]
+        self.wait_copied(living + closed + former)
+        self.close(server_first[:EACH])
+        with self.power_cut(holder, living + closed + former[EACH:]):
+            self.close(closed + server_first[EACH:])
             time.sleep(RETURN_S)
             lost = [self.open(*place, client_port) for client_port in [None] * EACH + used_ports]
         self.serving_node()
