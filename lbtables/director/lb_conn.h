@@ -294,13 +294,18 @@ lb_cold int lb_conn_remove(struct lb_env *env, uint32_t index, uint64_t word)
 	return 1;
 }
 
+lb_inline void lb_conn_count_change(struct lb_env *env, const struct lb_conn *conn, uint64_t old, uint64_t next)
+{
+	lb_server_load_add(env, old, lb_conn_load(next) - lb_conn_load(old));
+	lb_outcome_touched(env, conn, old, next);
+}
+
 /* Counts and reports a flow's change from the old word, and returns 1. Inlined, it would deepen its callers' stacks. */
 lb_cold int lb_conn_touched(struct lb_env *env, const struct lb_conn *conn, uint64_t old)
 {
 	if (!env || !conn)
 		return 1;
-	lb_server_load_add(env, old, lb_conn_load(conn->word) - lb_conn_load(old));
-	lb_outcome_touched(env, conn, old, conn->word);
+	lb_conn_count_change(env, conn, old, conn->word);
 	lb_event_touched(env, conn, old);
 	return 1;
 }
@@ -342,7 +347,7 @@ lb_cold int lb_conn_touch(struct lb_env *env, struct lb_lookup *l, uint32_t now,
 	return entry != (struct lb_conn *)0;
 }
 
-/* The same without a call, unless the state changes or another CPU interferes. */
+/* The same without a call, unless an event may be due or another CPU interferes. */
 lb_inline bool lb_conn_touch_inline(struct lb_env *env, struct lb_lookup *l, uint32_t now, uint32_t state)
 {
 	const uint64_t old = l->conn.word, next = lb_conn_next(old, now, state);
@@ -354,8 +359,11 @@ lb_inline bool lb_conn_touch_inline(struct lb_env *env, struct lb_lookup *l, uin
 	if (!entry || __sync_val_compare_and_swap(&entry->word, old, next) != old)
 		return lb_conn_touch(env, l, now, state);
 	l->conn.word = next;
-	if (!(old & LB_CONN_REPLY) && (uint32_t)old != (uint32_t)next)
-		lb_conn_touched(env, &l->conn, old);
+	if ((old & LB_CONN_REPLY) || (uint32_t)old == (uint32_t)next)
+		return true;
+	if (LB_ENV_EVENTS(env))
+		return lb_conn_touched(env, &l->conn, old);
+	lb_conn_count_change(env, &l->conn, old, lb_read_once(&l->conn.word)); /* again, which saves a stack slot */
 	return true;
 }
 

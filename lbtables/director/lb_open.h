@@ -288,7 +288,8 @@ lb_inline void lb_open_count(struct lb_env *env, const struct lb_directed *d)
 
 	if (d->opening)
 		lb_outcome_server_syn(env, &d->flow.conn);
-	lb_event_report(env, &d->flow.conn, LB_EVENT_OPENED, lb_open_adopts(d) ? LB_OPENING_ADOPTION : d->pick.is_retry);
+	if (LB_ENV_EVENTS(env)) /* saves the call */
+		lb_event_report(env, &d->flow.conn, LB_EVENT_OPENED, lb_open_adopts(d) ? LB_OPENING_ADOPTION : d->pick.is_retry);
 	counters = lb_env_server_counters(env, d->pick.server);
 	if (counters)
 		counters->flows++;
