@@ -26,8 +26,8 @@ void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms)
 }
 
 /*
- * A server's conntrack drops an ACK with wrong numbers, but lets a SYN pass. A TIME-WAIT accepts a SYN whose number is above its own,
- * and so one of two that lie half the range apart.
+ * A server's conntrack drops an ACK with wrong numbers, but lets a SYN pass. A TIME-WAIT accepts a SYN whose number is above
+ * its own, and so one of two that lie half the range apart.
  */
 static void probe_server(struct sync_probes *probes, const struct copies *c, const struct entry *client, bool sends_syn)
 {

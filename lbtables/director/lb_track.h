@@ -400,8 +400,8 @@ lb_inline int lb_track_request_datagram(struct lb_env *env, struct lb_directed *
 }
 
 /*
- * For a client's segment that may be of a later connection, whose copy has not come. A finished flow serves only a repeated FIN. Its
- * server's TIME-WAIT would answer other data by an ACK, for a minute.
+ * For a client's segment that may be of a later connection, whose copy has not come. A finished flow serves only a repeated FIN.
+ * Its server's TIME-WAIT would answer other data by an ACK, for a minute.
  */
 lb_inline bool lb_track_is_of_lost_connection(const struct lb_directed *d)
 {

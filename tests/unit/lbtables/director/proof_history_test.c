@@ -7,8 +7,8 @@
  *   - A connection that all nodes had before the takeover delivers its payload afterwards.
  *
  * Half of the histories are behind ECMP, where a client's segments pass any node. In half each node has its share of the ports. In
- * the others it uses all, as a holder does that has borrowed them. UDP has no numbers, so it lacks the first promise in the cases of
- * may_confuse_udp. FL_SEED, FL_ROUNDS.
+ * the others it uses all, as a holder does that has borrowed them. UDP has no numbers, so it lacks the first promise in the
+ * cases of may_confuse_udp. FL_SEED, FL_ROUNDS.
  */
 #include <stdio.h>
 
