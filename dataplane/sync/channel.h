@@ -55,6 +55,8 @@ struct channel {
 /* Takes the socket, which may still be connecting. NULL: no memory. */
 struct channel *channel_open(int fd, const struct channel_ends *ends);
 void channel_close(struct channel **channel);
+/* By an error, or by silence. A peer is not silent while its frames wait in the backlog. */
+bool channel_has_failed(const struct channel *channel, uint64_t now_ms);
 /* Queues a frame, once the peer's proof has come. */
 void channel_send(struct channel *channel, struct frame frame, const struct copy *copies);
 /* Once a second it queues a frame that fills a TCP segment. A path that drops large packets then fails before the load does it. */

@@ -9,6 +9,8 @@
 #include "dataplane/clock.h"
 #include "dataplane/kernel/load/demand.h"
 #include "dataplane/machine/fork_close.h"
+#include "dataplane/sync/exchange.h"
+#include "dataplane/sync/fitness.h"
 
 enum {
 	/* Between these, the scans take a fortieth of a core. */
@@ -18,11 +20,7 @@ enum {
 	HANDOVER_REST_MS = 2,
 	LAST_SCAN_MS = 100, /* the neighbours may still send to the old holder */
 	TICK_MS = 250,
-	CONNECT_MS = 1500,
-	SILENCE_MS = 5000,
 	FAREWELL_MS = 10000, /* a node that has left may be the holder, and its successor needs its last flows */
-	CONFIRMED_MS = 2000, /* connections older than this are to survive */
-	BEHIND_MS = 4000,    /* a change spreads in 1.5 s, is on the peer's board a second later, and then in its next answer */
 	RENEW_MS = 30000,    /* after a dropped copy, until the node asks for all again */
 	FRAMES_AT_ONCE = 16,
 	QUEUE_LOW = 256 << 10,
@@ -34,33 +32,6 @@ static const uint32_t patience_ms[] = {[DP_SYNC_UNREACHABLE] = 5000,
 				       [DP_SYNC_WRONG_KEY] = 0,
 				       [DP_SYNC_COPYING] = 60000,
 				       [DP_SYNC_CURRENT] = 0};
-
-#define FOR_EACH_PEER(all, p) for (struct sync_peer * (p) = (all)->at; (p) < (all)->at + (all)->status.peer_count; (p)++)
-
-static struct dp_sync_peer *status_of(struct sync_peers *all, const struct sync_peer *p)
-{
-	return &all->status.peers[p - all->at];
-}
-
-static uint64_t now_of(const struct sync_peers *all)
-{
-	return all->copies.now_ns / 1000000;
-}
-
-static void send_frame(struct sync_peers *all, struct sync_peer *p, struct frame frame, const struct copy *copies)
-{
-	struct channel *c = p->channels[frame.type >= FRAME_ACK ? SYNC_FROM : SYNC_TO];
-
-	if (!c || !c->received)
-		return;
-	if (copies && !frame.count)
-		return;
-	frame.sent_ms = now_of(all);
-	channel_send(c, frame, copies);
-	if (frame.type <= FRAME_ACK)
-		channel_flush(c);
-	status_of(all, p)->sent += frame.count;
-}
 
 static void send_batch(struct sync_peers *all)
 {
@@ -298,13 +269,6 @@ static void accept_waiting(struct sync_peers *all)
 			return;
 }
 
-static bool has_failed(const struct channel *c, uint64_t now_ms)
-{
-	const uint64_t timeout_ms = c->sent ? SILENCE_MS : CONNECT_MS;
-
-	return c->error || now_ms >= c->heard_ms + timeout_ms;
-}
-
 static enum dp_sync_state state_after_failure(const struct channel *c)
 {
 	if (c->error == -EBADMSG)
@@ -321,7 +285,7 @@ static void drop_if_failed(struct sync_peers *all, struct sync_peer *p, int whic
 	struct dp_sync_peer *status = status_of(all, p);
 	const struct channel *c = p->channels[which];
 
-	if (!c || !has_failed(c, now_of(all)))
+	if (!c || !channel_has_failed(c, now_of(all)))
 		return;
 	if (c->error == -EBADMSG)
 		all->status.rejected++;
@@ -348,55 +312,8 @@ static bool has_waiting_copies(const struct sync_peers *all, const struct sync_p
 	return c && (is_held(all, c) || channel_backlog(c));
 }
 
-static void acknowledge(struct sync_peers *all, struct sync_peer *p)
-{
-	const struct sync_fitness own = sync_board_fitness(all->board);
-	const uint64_t entries = demand_conns_used(&all->copies.tables->director);
-	uint64_t fitness = (uint64_t)own.revision.digest << 32 | FITNESS_EXCHANGES_PROOFS;
-
-	fitness |= own.unserved < UINT16_MAX ? own.unserved : UINT16_MAX;
-	if (own.is_cut_off)
-		fitness |= FITNESS_CUT_OFF;
-	if (p->renew_ms)
-		fitness |= FITNESS_INCOMPLETE;
-	p->acked_ms = now_of(all);
-	send_frame(all, p, (struct frame){.type = FRAME_FITNESS, .value = fitness}, NULL);
-	send_frame(all, p, (struct frame){.type = FRAME_REVISION, .value = own.revision.index}, NULL);
-	send_frame(all, p, (struct frame){.type = FRAME_MTU, .value = own.mtu}, NULL);
-	send_frame(all, p, (struct frame){.type = FRAME_ENTRIES, .value = entries}, NULL);
-	send_frame(all, p, (struct frame){.type = FRAME_ACK, .value = p->scan}, NULL);
-}
-
-static void take_answer(struct sync_peers *all, struct sync_peer *p, const struct frame *frame)
-{
-	switch (frame->type) {
-	case FRAME_ACK:
-		if (frame->value > p->acked_scan)
-			p->confirmed_ms = now_of(all);
-		p->acked_scan = frame->value;
-		p->ignores_proofs = !(p->fitness & FITNESS_EXCHANGES_PROOFS);
-		break;
-	case FRAME_FITNESS:
-		p->fitness = frame->value;
-		break;
-	case FRAME_REVISION:
-		p->revision = frame->value;
-		break;
-	case FRAME_ENTRIES:
-		p->entries = frame->value;
-		break;
-	case FRAME_MTU:
-		p->mtu = (uint32_t)frame->value;
-		break;
-	default: /* of a later release */
-		break;
-	}
-}
-
 static void take_frames(struct sync_peers *all, struct sync_peer *p, struct channel *c)
 {
-	if (is_held(all, c) && channel_backlog(c)) /* a hold alone says nothing of the peer, and each sweep has one */
-		c->heard_ms = now_of(all);
 	for (int i = 0; i < FRAMES_AT_ONCE && !is_held(all, c); i++) {
 		const struct frame *frame = channel_receive(c);
 
@@ -418,7 +335,7 @@ static void receive_copies(struct sync_peers *all, struct sync_peer *p)
 	if (p->channels[SYNC_FROM])
 		take_frames(all, p, p->channels[SYNC_FROM]);
 	if (now_of(all) >= p->acked_ms + SCAN_MAX_MS)
-		acknowledge(all, p);
+		sync_fitness_acknowledge(all, p);
 }
 
 static void send_copies(struct sync_peers *all, struct sync_peer *p)
@@ -440,7 +357,7 @@ static void send_copies(struct sync_peers *all, struct sync_peer *p)
 	if (!p->channels[SYNC_TO])
 		return;
 	while ((frame = channel_receive(p->channels[SYNC_TO])))
-		take_answer(all, p, frame);
+		sync_fitness_take_answer(all, p, frame);
 	if (p->next_entry != UINT32_MAX && channel_queued(p->channels[SYNC_TO]) < QUEUE_LOW)
 		send_table(all, p);
 }
@@ -470,71 +387,6 @@ static void sum_up(struct sync_peers *all)
 		awaits = LB_AWAITS_ALL_COPIES;
 	if (director->awaits != awaits)
 		LB_SET(director->awaits, awaits);
-}
-
-static bool has_own_flows(const struct sync_peers *all, const struct sync_peer *p)
-{
-	return p->channels[SYNC_TO] && announce_is_within(p->confirmed_ms, CONFIRMED_MS, now_of(all));
-}
-
-static struct standing_revision revision_of(const struct sync_peer *p)
-{
-	return (struct standing_revision){.index = p->revision, .digest = (uint32_t)(p->fitness >> 32)};
-}
-
-static void tell_election(struct sync_peers *all)
-{
-	struct standing_peers peers = {0};
-
-	_Static_assert(STANDING_PEERS_MAX == DP_SYNC_NODES_MAX - 1, "the election knows of every peer");
-	FOR_EACH_PEER (all, p) {
-		struct standing_peer *peer = &peers.at[peers.count++];
-
-		peer->vtep_be = status_of(all, p)->vtep_be;
-		peer->mtu = p->mtu;
-		peer->is_incomplete = p->renew_ms;
-		peer->has_left = p->left_ms;
-		peer->has_no_daemon = status_of(all, p)->state == DP_SYNC_REFUSES;
-		if (status_of(all, p)->state == DP_SYNC_CURRENT)
-			peer->copied_ms = p->scan_ms;
-		if (has_own_flows(all, p))
-			peer->revision = revision_of(p);
-	}
-	sync_board_set_peers(all->board, peers);
-}
-
-/* Returns for how long the peer has had an older configuration. */
-static uint64_t follow_lag(const struct sync_peers *all, struct sync_peer *p)
-{
-	const uint64_t later_index = standing_is_later(all->revision, revision_of(p)) ? all->revision.index : 0;
-
-	if (!p->revision) /* it tells none, or has just connected again */
-		return 0;
-	return standing_follow_lag(&p->lag, p->revision, later_index, now_of(all));
-}
-
-static enum dp_survival_reason judge(const struct sync_peers *all, const struct sync_peer *p, uint64_t lag_ms)
-{
-	if (!has_own_flows(all, p))
-		return DP_SURVIVAL_NO_COPIES;
-	if (p->fitness & FITNESS_INCOMPLETE)
-		return DP_SURVIVAL_DROPPED_COPIES;
-	if (p->fitness & FITNESS_CUT_OFF)
-		return DP_SURVIVAL_PEER_CUT_OFF;
-	if (lag_ms >= BEHIND_MS)
-		return DP_SURVIVAL_PEER_BEHIND;
-	if ((uint16_t)p->fitness > sync_board_fitness(all->board).unserved)
-		return DP_SURVIVAL_PEER_UNSERVED;
-	return DP_SURVIVAL_ASSURED;
-}
-
-void sync_peers_judge(struct sync_peers *all, struct dp_successor successors[DP_SYNC_NODES_MAX - 1])
-{
-	FOR_EACH_PEER (all, p) {
-		const uint64_t lag_ms = follow_lag(all, p);
-
-		successors[p - all->at] = (struct dp_successor){judge(all, p, lag_ms), status_of(all, p)->address};
-	}
 }
 
 static void drop_former_members(struct sync_peers *all)
@@ -604,7 +456,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 		}
 	}
 	sum_up(all);
-	tell_election(all);
+	sync_fitness_tell_election(all);
 	probe_ms = sync_succession_work(all);
 	*timeout_ms = has_backlog ? 0 : timeout_of(all, probe_ms);
 	return count;
@@ -637,7 +489,7 @@ void sync_peers_open(struct sync_peers *all)
 	all->copies.context = all;
 	all->copies.exchanges_proofs = true;
 	all->listener = fork_close_add(open_socket(all, all->status.port));
-	tell_election(all);
+	sync_fitness_tell_election(all);
 }
 
 void sync_peers_close(struct sync_peers *all)

@@ -61,8 +61,6 @@ void sync_peers_close(struct sync_peers *all);
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms);
 /* The tables have changed, so copies that were dropped may fit now. has_grown: the entries have other indexes. */
 void sync_peers_retry(struct sync_peers *all, bool has_grown);
-/* Could each peer carry this node's connections on? In the order of status.peers. Call it once a second. */
-void sync_peers_judge(struct sync_peers *all, struct dp_successor successors[DP_SYNC_NODES_MAX - 1]);
 /* Schedules the last scan. True: all peers have it. */
 bool sync_peers_hand_over(struct sync_peers *all);
 #endif

@@ -12,11 +12,24 @@ enum {
 	ENTRIES_A_SLICE = 1 << 16,
 };
 
-/* The last two meet the end of a TIME-WAIT, and of a firewall's memory of one. */
-static const struct {
+#define NUMBER   ((uint32_t)LB_PROOF_PROBE_NUMBER)
+#define OPPOSITE ((uint32_t)-LB_PROOF_PROBE_NUMBER)
+
+/*
+ * A server's conntrack drops an ACK with wrong numbers, but lets a SYN pass. A TIME-WAIT accepts a SYN whose number is above its
+ * own, and so one of two that lie half the range apart. The last two passes meet the end of a TIME-WAIT, and of a firewall's memory
+ * of one.
+ */
+static const struct pass {
 	uint32_t begins_ms;
-	bool sends_syn; /* for an unproven flow */
-} passes[] = {{0, false}, {1000, false}, {4000, true}, {10000, true}, {20000, true}, {70000, false}, {130000, true}};
+	uint8_t unproven_flags;
+	uint32_t sequence;
+	bool repeats_orphans; /* also those that have had a packet since their first probe */
+} passes[] = {
+    {0, LB_TCP_ACK, NUMBER, false},      {1000, LB_TCP_ACK, OPPOSITE, true}, {4000, LB_TCP_SYN, NUMBER, false},
+    {10000, LB_TCP_SYN, OPPOSITE, true}, {20000, LB_TCP_SYN, NUMBER, false}, {70000, LB_TCP_ACK, OPPOSITE, true},
+    {130000, LB_TCP_SYN, NUMBER, false},
+};
 enum { PASSES = sizeof(passes) / sizeof(passes[0]) };
 
 void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms)
@@ -25,19 +38,15 @@ void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms)
 	probes->pass = probes->next = 0;
 }
 
-/*
- * A server's conntrack drops an ACK with wrong numbers, but lets a SYN pass. A TIME-WAIT accepts a SYN whose number is above
- * its own, and so one of two that lie half the range apart.
- */
-static void probe_server(struct sync_probes *probes, const struct copies *c, const struct entry *client, bool sends_syn)
+static void probe_server(struct sync_probes *probes, const struct copies *c, const struct entry *client, uint8_t tcp_flags)
 {
 	const struct lb_server *server = &c->tables->director.servers[lb_conn_server(client->conn.word)];
 	struct inject_packet packet = {.from = {director_ends_of(c->tables, &client->conn, &client->whole).source},
 				       .to = {director_server_address(server)},
 				       .from_port = ntohs((uint16_t)client->conn.to_ports),
 				       .to_port = ntohs((uint16_t)(client->conn.to_ports >> 16)),
-				       .tcp_flags = sends_syn ? LB_TCP_SYN : LB_TCP_ACK,
-				       .sequence = probes->pass % 2 ? (uint32_t)-LB_PROOF_PROBE_NUMBER : LB_PROOF_PROBE_NUMBER};
+				       .tcp_flags = tcp_flags,
+				       .sequence = passes[probes->pass].sequence};
 
 	(void)inject_send_by(&probes->sockets, &packet);
 }
@@ -64,7 +73,7 @@ static bool probe_unproven(struct sync_probes *probes, const struct copies *c, c
 	client = entry_opposite(&reply);
 	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
 		return false;
-	probe_server(probes, c, &client, passes[probes->pass].sends_syn);
+	probe_server(probes, c, &client, passes[probes->pass].unproven_flags);
 	return true;
 }
 
@@ -81,7 +90,9 @@ static void note_orphan(struct sync_probes *probes, const struct copies *c, uint
 
 static bool is_due_again(const struct sync_probes *probes, uint32_t index)
 {
-	return probes->pass % 2 && index < probes->orphan_room && (probes->orphans[index / 64] >> index % 64 & 1);
+	if (!passes[probes->pass].repeats_orphans)
+		return false;
+	return index < probes->orphan_room && (probes->orphans[index / 64] >> index % 64 & 1);
 }
 
 static void forget_orphans(struct sync_probes *probes)
@@ -103,7 +114,7 @@ static bool probe_orphan(struct sync_probes *probes, const struct copies *c, uin
 	if (client.conn.word & LB_CONN_ONE_WAY)
 		probe_client(probes, c, &client);
 	else if (!lb_conn_hides_client(&client.conn))
-		probe_server(probes, c, &client, false);
+		probe_server(probes, c, &client, LB_TCP_ACK);
 	else
 		return false;
 	note_orphan(probes, c, index);

@@ -15,7 +15,7 @@
 #include "dataplane/kernel/load/sizes.h"
 #include "dataplane/log.h"
 #include "dataplane/machine/aside.h"
-#include "dataplane/sync/peers.h"
+#include "dataplane/sync/fitness.h"
 #include "dataplane/sync/pinned.h"
 #include "dataplane/sync/roster.h"
 #include "lbtables/rules/ring.h"
@@ -82,7 +82,7 @@ void sync_judge(struct sync *s, struct dp_successor successors[DP_SYNC_NODES_MAX
 		return;
 	lock(s);
 	if (!s->map_error)
-		sync_peers_judge(&s->peers, successors);
+		sync_fitness_judge(&s->peers, successors);
 	pthread_mutex_unlock(&s->lock);
 }
 

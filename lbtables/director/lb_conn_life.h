@@ -141,6 +141,12 @@ lb_inline bool lb_conn_is_elsewhere(struct lb_env *env, uint64_t word)
 	       (lb_conn_options(env, word) & LB_POOL_BY_ARP);
 }
 
+/* Is it a client's entry that lasts for one datagram? */
+lb_inline bool lb_datagram_is_single(struct lb_env *env, uint64_t word)
+{
+	return (word & (LB_CONN_UDP | LB_CONN_REPLY)) == LB_CONN_UDP && (lb_conn_options(env, word) & LB_POOL_PER_DATAGRAM);
+}
+
 /* Was the flow opened with udp_no_reply, which its service no longer has? */
 lb_inline bool lb_conn_outlives_no_reply(struct lb_env *env, uint64_t word)
 {

@@ -137,12 +137,6 @@ lb_cold int lb_direct_was_relayed(struct lb_env *env, const struct lb_directed *
 	return (fragment.via & LB_CONN_KIND) == LB_FRAGMENT_RELAYED && lb_fragment_is_fresh(env, &fragment);
 }
 
-/* Is it a client's entry that lasts for one datagram? */
-lb_inline bool lb_datagram_is_single(struct lb_env *env, uint64_t word)
-{
-	return (word & (LB_CONN_UDP | LB_CONN_REPLY)) == LB_CONN_UDP && (lb_conn_options(env, word) & LB_POOL_PER_DATAGRAM);
-}
-
 /* Adds a request to its flow's count, or takes one off for a reply. whole: no fragment follows, which would need the flow. */
 lb_cold int lb_datagram_add(struct lb_env *env, struct lb_directed *d, uint32_t whole)
 {

@@ -150,13 +150,9 @@ static void take_inherited(struct tracker *t, const struct flow_event *event)
 		open_flows_add(&t->flows, &event->conn, &whole);
 }
 
-static bool is_single_datagram(const struct tracker *t, uint64_t word)
-{
-	return (word & LB_CONN_UDP) && (LB_ONCE(t->tables->director.pools[pool_of(t, word)].options) & LB_POOL_PER_DATAGRAM);
-}
-
 static void take(struct tracker *t, const struct flow_event *event)
 {
+	struct lb_env env = {.tables = &t->tables->director};
 	struct open_flow *flow;
 
 	if (event->type == LB_EVENT_SERVER_SPOKE || !event->time_ns)
@@ -164,7 +160,7 @@ static void take(struct tracker *t, const struct flow_event *event)
 	if (log_of(t, flow_event_pool(event) ?: pool_of(t, event->conn.word)) == LB_LOG_OFF)
 		return;
 	flow = open_flows_find(&t->flows, &event->conn, &event->whole);
-	if (event->type == LB_EVENT_OPENED && is_single_datagram(t, event->conn.word))
+	if (event->type == LB_EVENT_OPENED && lb_datagram_is_single(&env, event->conn.word))
 		take_end_alone(t, event, FLOW_END_FORWARDED);
 	else if (event->type == LB_EVENT_OPENED)
 		take_opened(t, flow, event);
