@@ -28,8 +28,9 @@ def load(site, flows):
     wait_for(lambda: site.apply(site.holder), COPY_S, "the file is applied", every=1)
     site.settle()
     with Forger(sink, site.holder.host) as forger:
-        for client in range(flows // PER_CLIENT):
+        for client, first in enumerate(range(0, flows, PER_CLIENT), 1):
+            ports = [(1024 + n, PORT) for n in range(min(PER_CLIENT, flows - first))]
             for flags in (SYN, ACK):
-                forger.send(f"198.18.0.{client + 1}", ADDRESS, ((1024 + n, PORT) for n in range(PER_CLIENT)), flags)
+                forger.send(f"198.18.0.{client}", ADDRESS, ports, flags)
     wait_until_copied(site, flows)
     site.note(f"  each node has {flows} idle flows")

@@ -26,6 +26,7 @@ class Plan:
     batches: bool = False
     suppression: bool = False
     rush: int = 0
+    ballast: int = 0
     builds: dict = dataclasses.field(default_factory=dict)
 
     @classmethod
@@ -60,6 +61,7 @@ class Plan:
         words = [f"--{name} {getattr(self, name)}" for name in ("layout", "hook", "family", "forward")]
         words += [f"--{name}" if getattr(self, name) else f"--no-{name}" for name in ("reset", "batches", "suppression")]
         words += [f"--rush {self.rush}"] if self.rush else []
+        words += [f"--ballast {self.ballast}"] if self.ballast else []
         words += ["--on-nodes"] if self.on_nodes else []
         words += [f"--build {name}={folder}" if name else f"--build {folder}" for name, folder in self.builds.items()]
         return " ".join(words)

@@ -63,13 +63,12 @@ def rush(site):
         suffer(site, "the holder loses power", POWER, faults.no_power(site, site.holder), RECOVERY_S)
 
 
-@scene(rush=RUSH, hook="xdp")
+@scene(rush=RUSH, hook="xdp", ballast=BALLAST_FLOWS)
 def rush_with_full_table(site):
     """The same beside 400,000 idle flows."""
-    ballast.load(site, BALLAST_FLOWS)
     for _ in range(POWER_CUTS):
         suffer(site, "the holder loses power", POWER, faults.no_power(site, site.holder), RECOVERY_S)
-        ballast.wait_until_copied(site, BALLAST_FLOWS)
+        ballast.wait_until_copied(site, site.plan.ballast)
 
 
 @scene(rush=RUSH)

@@ -7,7 +7,7 @@ import time
 from lab import CommandError, Lab
 from lab.tools import BUILD
 
-from . import faults, layouts, report
+from . import ballast, faults, layouts, report
 from .events import WATCH_S
 from .judge import Judge
 from .observers import Neighbour, Traffic
@@ -49,6 +49,8 @@ def _play(site, play):
             stack.enter_context(faults.suppression(site))
         site.found()
         site.settle()
+        if site.plan.ballast:  # before the traffic, because its frames overflow the lab's links
+            ballast.load(site, site.plan.ballast)
         stack.enter_context(_observed(site))
         time.sleep(WATCH_S)
         play(site)
