@@ -257,15 +257,23 @@ static void stand_in_for_name(bool is_ipv6, uint32_t index, struct director_serv
 		server->addr_be = reserved_be;
 }
 
-static void add_shared_sources(const struct static_service *from, struct dp_service *to, struct dp_plan *plan)
+static void add_moving_sources(const struct mesh *mesh, const struct static_service *from, struct dp_service *to,
+			       struct dp_plan *plan)
 {
-	struct ip_address *sources = dp_plan_take(plan, from->source_count, sizeof(*sources));
+	struct dp_moving_source *sources = dp_plan_take(plan, from->source_count, sizeof(*sources));
+	const bool has_shares = failover_port_share(mesh, from);
 
-	if (!sources)
-		return;
-	memcpy(sources, from->sources, from->source_count * sizeof(*sources));
-	to->shared_sources = sources;
-	to->shared_source_count = from->source_count;
+	to->moving_sources = sources;
+	for (const struct ip_address *a = from->sources; sources && a < from->sources + from->source_count; a++) {
+		const struct in_addr home = failover_home(mesh, *a);
+
+		if (has_shares)
+			sources[to->moving_source_count++] = (struct dp_moving_source){*a, DP_PORTS_SHARED};
+		else if (home.s_addr == plan->dp.vtep.s_addr)
+			sources[to->moving_source_count++] = (struct dp_moving_source){*a, DP_PORTS_OWN};
+		else if (home.s_addr)
+			sources[to->moving_source_count++] = (struct dp_moving_source){*a, DP_PORTS_OF_PEER};
+	}
 }
 
 static void add_servers(const struct mesh *mesh, const struct host *host, const struct static_service *from, struct dp_service *to,
@@ -282,8 +290,8 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	to->server_options.flags |= failover_port_share(mesh, from);
 	if (from->server_options.flags & SERVER_OPTION_NO_REPLY)
 		to->server_options.flags |= LB_POOL_NO_REPLY;
-	if (failover_port_share(mesh, from))
-		add_shared_sources(from, to, plan);
+	if (from->source_count && failover_sync_port(mesh))
+		add_moving_sources(mesh, from, to, plan);
 	to->idle_directors = failover_idle_peers(mesh, from);
 	for (uint32_t i = 0; servers && i < from->backend_count; i++)
 		servers[i] = server_of(host, from, &from->backends[i]);

@@ -50,7 +50,7 @@ bool sync_lending_set_facts(struct sync_peers *all, const struct loan_facts fact
 	bool has_news = false;
 
 	FOR_EACH_FAMILY (all, l) {
-		l->has_news |= facts[l->ipv6].held != all->lending.facts[l->ipv6].held;
+		l->has_news |= loans_source_has_moved(&all->lending.facts[l->ipv6], &facts[l->ipv6]);
 		has_news |= l->has_news;
 		all->lending.facts[l->ipv6] = facts[l->ipv6];
 	}
@@ -93,6 +93,7 @@ static void follow_connections(struct sync_peers *all, struct loans *l)
 		if (!peer)
 			continue;
 		peer->is_incomplete = all->at[i].renew_ms;
+		peer->copied_ms = all->at[i].scan_ms;
 		if (all->status.peers[i].state != DP_SYNC_CURRENT)
 			loans_lose(l, peer);
 	}

@@ -22,7 +22,7 @@ static int add(struct sync_sources *sources, struct sync_source source)
 
 	for (at = sources->at; at < sources->at + sources->count; at++) {
 		if (ip_address_equals(at->address, source.address)) {
-			at->has_udp |= source.has_udp;
+			at->udp_ports = MAX(at->udp_ports, source.udp_ports);
 			return 0;
 		}
 	}
@@ -59,15 +59,17 @@ int sync_sources_follow(struct sync_sources *sources, const struct dp_mesh *mesh
 	int err = 0;
 
 	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
-		const bool shares_udp_ports = s->shared_source_count && has_udp(s);
+		const bool moves_udp = s->moving_source_count && has_udp(s);
 
-		if (shares_udp_ports)
+		if (moves_udp)
 			next.timeout_s = MAX(next.timeout_s, s->server_options.udp_timeout_s ?: default_s);
-		for (uint32_t i = 0; i < s->shared_source_count && !err; i++) {
-			const uint32_t name = director_name_of(director, &s->shared_sources[i].in6);
+		for (uint32_t i = 0; i < s->moving_source_count && !err; i++) {
+			const struct dp_moving_source *source = &s->moving_sources[i];
+			const uint32_t name = director_name_of(director, &source->address.in6);
+			const uint8_t udp_ports = moves_udp ? (uint8_t)source->ports : DP_PORTS_OF_PEER;
 			const uint8_t place = (uint8_t)sync_sources_place(sources, name);
 
-			err = add(&next, (struct sync_source){s->shared_sources[i], name, shares_udp_ports, place});
+			err = add(&next, (struct sync_source){source->address, name, udp_ports, place});
 		}
 	}
 	if (err) {
@@ -115,10 +117,27 @@ static int holds(struct machine *m, struct ip_address source)
 	return has_on_interface(m, source);
 }
 
+/* `held` collects the shared sources that the node lacks. */
+static void add_fact(struct loan_facts *facts, const struct sync_source *source, bool is_held)
+{
+	const uint64_t bit = loans_source_bit(&source->address.in6);
+
+	if (source->udp_ports == DP_PORTS_OF_PEER)
+		return;
+	facts->holds_any |= is_held;
+	if (source->udp_ports == DP_PORTS_OWN) {
+		facts->has_own = true;
+		facts->lacks_own |= !is_held;
+		return;
+	}
+	facts->sources |= bit;
+	if (!is_held)
+		facts->held |= bit;
+}
+
 int sync_sources_look(const struct sync_sources *sources, const char *pin_dir, struct sync_holdings *holdings)
 {
 	struct machine m = {.pin_dir = pin_dir};
-	uint64_t all[2] = {0}, lacking[2] = {0};
 	int result = 0;
 
 	*holdings = (struct sync_holdings){0};
@@ -127,11 +146,7 @@ int sync_sources_look(const struct sync_sources *sources, const char *pin_dir, s
 
 		result = holds(&m, source);
 		holdings->held[i / 64] |= (uint64_t)(result > 0) << i % 64;
-		if (!sources->at[i].has_udp)
-			continue;
-		all[ip_address_is6(source)] |= loans_source_bit(&source.in6);
-		if (!result)
-			lacking[ip_address_is6(source)] |= loans_source_bit(&source.in6);
+		add_fact(&holdings->facts[ip_address_is6(source)], &sources->at[i], result > 0);
 	}
 	pinned_announce_unmap(m.announced[0]);
 	pinned_announce_unmap(m.announced[1]);
@@ -139,9 +154,10 @@ int sync_sources_look(const struct sync_sources *sources, const char *pin_dir, s
 		freeifaddrs(m.addresses);
 	if (result < 0)
 		return result;
-	for (int ipv6 = 0; ipv6 <= 1; ipv6++)
-		holdings->facts[ipv6] =
-		    (struct loan_facts){.sources = all[ipv6], .held = all[ipv6] & ~lacking[ipv6], .timeout_s = sources->timeout_s};
+	for (struct loan_facts *facts = holdings->facts; facts < holdings->facts + 2; facts++) {
+		facts->held = facts->sources & ~facts->held;
+		facts->timeout_s = sources->timeout_s;
+	}
 	return 0;
 }
 

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_DATAPLANE_SYNC_SOURCES_H
 #define FL_DATAPLANE_SYNC_SOURCES_H
-/* The sources whose ports the node shares with its peers, and which of them it holds. */
+/* The sources that move between the nodes, and which of them this one holds. */
 #include "dataplane/dataplane.h"
 #include "lbtables/loans/loans.h"
 
 enum { SYNC_SOURCES_MAX = LB_POOLS_MAX * 4 }; /* the node knows nothing of further ones */
 
-enum source_place { SOURCE_UNKNOWN /* or not shared */, SOURCE_HERE, SOURCE_ELSEWHERE };
+enum source_place { SOURCE_UNKNOWN /* or it never moves */, SOURCE_HERE, SOURCE_ELSEWHERE };
 
 struct sync_source {
 	struct ip_address address;
-	uint32_t name; /* as in a flow's entry */
-	bool has_udp;
-	uint8_t place; /* enum source_place */
+	uint32_t name;     /* as in a flow's entry */
+	uint8_t udp_ports; /* enum dp_source_ports; DP_PORTS_OF_PEER too if none of its services has UDP */
+	uint8_t place;     /* enum source_place */
 };
 
 /* All zeros at first. */

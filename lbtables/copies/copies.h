@@ -6,6 +6,7 @@
 #include "lbtables/events/reader.h"
 
 enum { COPY_VERSION = 1, COPIES_ORIGINS = 64, COPIES_ENDED_MAX = 1 << 18 };
+enum { COPIES_REFRESH_UDP_TICKS = 25 }; /* a busy flow's copies are so far apart, or a quarter of its timeout if that is less */
 
 enum copy_role {
 	/* The sender has seen the packets of these three. They differ in which close of the same second they undo (import.c). */

@@ -4,7 +4,8 @@
 
 #include "lbtables/copies/internal.h"
 
-enum { REFRESH_TICKS = 56, REFRESH_UDP_TICKS = LB_TICKS_UNANSWERED - 4 }; /* a minute; a UDP flow must go on counting as active */
+enum { REFRESH_TICKS = 56 }; /* a minute */
+_Static_assert(COPIES_REFRESH_UDP_TICKS == LB_TICKS_UNANSWERED - 4, "a UDP flow must go on counting as active");
 
 enum { PAUSE_GROUPS = 1024, BUDGET_UNIT = 1000, NS_PER_MS = 1000000 };
 
@@ -87,7 +88,7 @@ static inline enum copy_urgency urgency_of(struct copies *c, struct lb_env *env,
 		return COPY_AT_ONCE;
 	if (note->tick == seen.tick)
 		return COPY_NOT_DUE;
-	if (note->origin || age >= (conn->word & LB_CONN_UDP ? REFRESH_UDP_TICKS : REFRESH_TICKS))
+	if (note->origin || age >= (conn->word & LB_CONN_UDP ? COPIES_REFRESH_UDP_TICKS : REFRESH_TICKS))
 		return COPY_REFRESH;
 	if (may_have_rival(c, note, conn->word))
 		return COPY_REFRESH;

@@ -146,6 +146,8 @@ void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t
 void director_free_unused(struct lb_director_tables *t);
 /* The same, once a second. It also times drains, and forgets old path MTUs and refusals. */
 void director_collect(struct lb_director_tables *t, uint64_t now_ns);
+/* No copies will come, so no packet and no port waits for them. */
+void director_forget_peers(struct lb_director_tables *t);
 /*
  * A server's load counts handshakes as active, for the schedulers, and UDP flows as inactive. This adds to counts what turns
  * the load into open connections and UDP flows in use. It reads the whole table.

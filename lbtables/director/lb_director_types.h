@@ -110,8 +110,9 @@ struct lb_director_state {
 	uint64_t server_addresses[LB_SERVER_FILTER_WORDS]; /* lb_filter.h */
 	uint64_t machine_addresses[LB_SERVER_FILTER_WORDS];
 	/* The sweep's, while the leases are crowded: the ports that a server's new connections try first. 0: all. */
-	uint32_t port_window, reserved[15];
-	uint16_t scarcity[LB_SERVERS_MAX]; /* lb_probe_first; a server's changes a few times in a tick */
+	uint32_t port_window;
+	uint32_t known_ticks[2], reserved[13]; /* for IPv4 and IPv6 servers: lb_share_idle */
+	uint16_t scarcity[LB_SERVERS_MAX];     /* lb_probe_first; a server's changes a few times in a tick */
 	struct lb_node_ports node_ports;
 	/* At lb_cursor_place: the least weight of a pool's round << 32 | the position of its next member. */
 	uint64_t cursors[LB_POOLS_MAX];

@@ -113,6 +113,21 @@ lb_cold uint32_t lb_share_borrow(struct lb_env *env, const struct lb_conn *flow,
 	return shares >> lb_share_other(options, probe) & 1 ? stripe : LB_LOAN_STRIPES;
 }
 
+/*
+ * For how long a UDP reply's entry has surely been idle. An unproven flow may have gone on at another node, so its time counts
+ * only up to the tick until which the daemon has all copies (lbtables/loans/doubt.c). It keeps its port meanwhile.
+ */
+lb_inline int32_t lb_share_idle(struct lb_env *env, uint64_t word, uint32_t now)
+{
+	const struct lb_director_state *state = word & LB_CONN_UNPROVEN ? lb_env_state(env) : (const struct lb_director_state *)0;
+	uint32_t known_tick;
+
+	if (!state || lb_conn_is_replied(word) || lb_conn_passes_no_reply(word))
+		return lb_conn_idle(word, now);
+	known_tick = word & LB_CONN_SERVER6 ? LB_ONCE(state->known_ticks[1]) : LB_ONCE(state->known_ticks[0]);
+	return lb_conn_idle(word, known_tick ? known_tick : now);
+}
+
 /* The former holder's last copies may be on their way, and a SYN on such a port would make its client reset that connection. */
 lb_inline bool lb_share_awaits_copies(const struct lb_director *director, uint32_t now)
 {

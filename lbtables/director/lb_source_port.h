@@ -28,11 +28,21 @@ lb_inline bool lb_port_has_lapsed(struct lb_env *env, struct lb_directed *d)
 	return age >= (met < 16 ? 16 >> (met / 4) : 1);
 }
 
-lb_inline bool lb_port_yields_udp(struct lb_env *env, struct lb_directed *d, uint64_t word)
+/* Does the UDP flow in d->other give its port to another client? */
+lb_cold int lb_port_yields_udp(struct lb_env *env, struct lb_directed *d)
 {
+	uint64_t word;
+	int32_t idle;
+
+	if (!env || !d)
+		return 0;
+	word = d->other.conn.word;
+	idle = lb_share_idle(env, word, d->now);
+	if (idle >= lb_conn_timeout(env, 0, word))
+		return 1;
 	if (lb_conn_is_replied(word))
 		return lb_port_has_lapsed(env, d);
-	return !(word & LB_CONN_ANSWERED) && d->tried >= LB_PORT_TRIED_MANY && lb_conn_idle(word, d->now) >= LB_TICKS_UNANSWERED;
+	return !(word & LB_CONN_ANSWERED) && d->tried >= LB_PORT_TRIED_MANY && idle >= LB_TICKS_UNANSWERED;
 }
 
 /* Finds the client's entry of the port in d->other. In and out: d->record, which has its key. */
@@ -128,10 +138,10 @@ lb_cold int lb_port_forget_client(struct lb_env *env, struct lb_directed *d)
 /* May the reply's entry in d->other, which holds the wanted port, be removed? returns: as for lb_port_yields_tcp. */
 lb_inline bool lb_port_yields(struct lb_env *env, struct lb_directed *d, bool returns)
 {
+	if (d->other.conn.word & LB_CONN_UDP)
+		return returns || lb_port_yields_udp(env, d);
 	if (lb_conn_idle(d->other.conn.word, d->now) >= lb_conn_timeout(env, 0, d->other.conn.word))
 		return true;
-	if (d->other.conn.word & LB_CONN_UDP)
-		return returns || lb_port_yields_udp(env, d, d->other.conn.word);
 	return lb_port_yields_tcp(env, d, returns);
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Expiry. Without it the data plane still forwards: new flows then replace expired ones, and loads are too high. */
 #include "lbtables/director/leases.h"
+#include "lbtables/director/shares.h"
 
 enum {
 	PATH_MTU_TICKS = 559, /* ten minutes: RFC 1191 section 6.3 */
@@ -63,6 +64,19 @@ static bool read_open(struct lb_env *env, uint32_t index, uint64_t word, struct 
 	return entry_find(env, entry_opposite(client), reply) && lb_conn_is_mate(env, &client->conn, &reply->conn);
 }
 
+/* Is it a reply's entry that keeps the node from giving out a port which a peer may still be using? */
+static bool guards_port(struct lb_env *env, uint32_t index, uint64_t word, uint32_t now)
+{
+	struct entry reply, client;
+
+	if ((word & LB_CONN_KIND) != (LB_CONN_LIVE | LB_CONN_UDP | LB_CONN_REPLY))
+		return false;
+	if (lb_share_idle(env, word, now) >= lb_conn_timeout(env, 0, word) || !entry_read(env->tables, index, &reply))
+		return false;
+	client = entry_opposite(&reply);
+	return shares_may_give(env, &client);
+}
+
 /* An open connection's reply's entry would outlive its client's (lb_note.h). */
 static void expire(struct lb_env *env, uint32_t index, uint64_t word)
 {
@@ -112,7 +126,8 @@ static void sweep_entry(struct lb_env *env, uint32_t index, uint32_t now)
 	if (is_in_the_way(env, index, word, now)) {
 		lb_conn_remove(env, index, word);
 	} else if (idle >= lb_conn_timeout(env, conn.addrs, word)) {
-		expire(env, index, word);
+		if (!guards_port(env, index, word, now))
+			expire(env, index, word);
 	} else if ((word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_RECORD)) {
 		leases_adopt_record(env, index, now);
 	} else if (lb_conn_awaits_ack(word) && end_if_abandoned(env, index, word, now)) {
@@ -179,6 +194,13 @@ void director_collect(struct lb_director_tables *t, uint64_t now_ns)
 	}
 	director_filter_servers(t);
 	director_free_unused(t);
+}
+
+void director_forget_peers(struct lb_director_tables *t)
+{
+	LB_SET(t->director->awaits, LB_AWAITS_NOTHING);
+	LB_SET(t->state->known_ticks[0], 0);
+	LB_SET(t->state->known_ticks[1], 0);
 }
 
 bool director_has_servers(const struct lb_director_tables *t, uint32_t pool)

@@ -28,7 +28,7 @@ static inline bool has_answered(const struct loans *l, const struct loan_peer *p
 	return p->said.answer == l->own.head.question;
 }
 
-/* doubt.c: sets held, is_in_doubt, is_new and is_unsure in the node's statement. */
+/* doubt.c: sets held, is_in_doubt, is_new and is_unsure in the node's statement, and the data plane's known tick. */
 void loans_follow_doubt(struct loans *l, const struct loan_facts *facts);
 /* borrow.c: sets the statement's stripes, and the data plane's grant. */
 void loans_borrow(struct loans *l);

@@ -32,8 +32,19 @@ struct loan_peer {
 	struct loan_head said; /* zeros: it is silent */
 	uint64_t *marks;       /* NULL: it has none */
 	uint64_t id, lends_ms; /* as in struct lb_loan_member */
+	uint64_t copied_ms;    /* the caller's: this node has the copies of its scans until then */
 	bool is_incomplete;    /* the caller's: this node has dropped some of its copies */
 	bool is_told;          /* it has this node's present statement. The caller clears this for a new connection */
+};
+
+/* Of the sources from which the node opens UDP flows. */
+struct loan_facts {
+	uint64_t sources;   /* loans_source_bit of those that it shares */
+	uint64_t held;      /* the bits of which it holds all such sources */
+	uint32_t timeout_s; /* the longest of those services */
+	bool has_own;       /* behind ECMP: there are sources whose ports are all its own */
+	bool lacks_own;     /* it does not hold one of those */
+	bool holds_any;     /* of either kind */
 };
 
 /* The caller sets the first part, and zeroes the rest. */
@@ -47,24 +58,24 @@ struct loans {
 	struct loan_peer peers[LB_LOAN_PEERS_MAX];
 	bool has_news; /* loans_work is due */
 	bool has_new_ranks;
-	bool is_disturbed; /* a doubt must begin */
+	bool is_disturbed;      /* a doubt must begin */
+	struct loan_facts seen; /* at the last look for moves */
 	uint64_t sources, wanted_targets;
 	uint32_t seen_turn, last_turn; /* the data plane's at the latest claim, and the last one claimed */
-	uint64_t worked_ms, doubted_ms, short_ms, turned_ms, surveyed_ms;
+	uint64_t worked_ms, moved_ms, doubted_ms, short_ms, turned_ms, surveyed_ms;
 	uint64_t marks_digest;
 	struct loan_statement own;
 	struct loan_statement briefing; /* room for what a new peer gets in its place */
 };
 
-struct loan_facts {
-	uint64_t sources;   /* loans_source_bit of those that the node shares for UDP */
-	uint64_t held;      /* the bits of which it holds all such sources */
-	uint32_t timeout_s; /* the longest of those services */
-};
-
 static inline uint64_t loans_source_bit(const struct in6_addr *source)
 {
 	return 1ULL << ntohl(source->s6_addr32[3]) % 61;
+}
+
+static inline bool loans_source_has_moved(const struct loan_facts *before, const struct loan_facts *now)
+{
+	return before->held != now->held || before->lacks_own != now->lacks_own || before->holds_any != now->holds_any;
 }
 
 /* Call it after each scan, and when has_news is set. Only this function needs the tables, which must be those of the programs. */

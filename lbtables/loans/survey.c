@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Marks the ports that peers must not give out. It goes by the replies' entries, which hold a port even without a client's. */
 #include "lbtables/copies/internal.h"
+#include "lbtables/director/shares.h"
 #include "lbtables/loans/internal.h"
-/* after struct lb_env */
-#include "lbtables/director/lb_port_share.h"
 
 /* Do the peers have the flow with the time of its last packet? */
 static bool is_copied(const struct loans *l, struct lb_env *env, const struct entry *flow)
@@ -18,20 +17,6 @@ static bool is_copied(const struct loans *l, struct lb_env *env, const struct en
 	return note && note->tick == note_for(&found.conn).tick && note->state == note_for(&found.conn).state;
 }
 
-static struct lb_port_range own_share(struct lb_env *env, const struct entry *flow)
-{
-	const struct lb_director_tables *t = env->tables;
-	const uint32_t id = lb_conn_server(flow->conn.word), options = lb_conn_options(env, flow->conn.word);
-	struct lb_port_range range = {LB_SOURCE_PORT_FIRST, LB_SHARE_PORTS};
-	bool is_routes_source = (uint32_t)flow->conn.to_addrs == LB_ONCE(t->servers[id].source_be);
-
-	if (flow->conn.word & LB_CONN_SERVER6)
-		is_routes_source = lb_addr6_equal(flow->whole.source, lb_addr6_read(&t->ipv6.servers[id].source));
-	if (is_routes_source)
-		range = (struct lb_port_range){LB_ONCE(t->director->shared_first), LB_ONCE(t->director->shared_count)};
-	return lb_share_range(options, lb_share_own(options), range);
-}
-
 static bool needs_mark(const struct loans *l, struct lb_env *env, const struct entry *flow, uint64_t source_bit, uint32_t port)
 {
 	const int32_t idle = lb_conn_idle(flow->conn.word, (uint32_t)(l->copies->now_ns >> LB_TICK_SHIFT));
@@ -39,7 +24,7 @@ static bool needs_mark(const struct loans *l, struct lb_env *env, const struct e
 	if (!(l->sources & source_bit) || port < LB_SOURCE_PORT_FIRST || !lb_conn_is_masqueraded(&flow->conn))
 		return false;
 	if (l->own.head.held & source_bit) /* at any moment a packet may make the flow outlive its copies */
-		return !lb_range_has(own_share(env, flow), port);
+		return !shares_own_has(env, flow);
 	return idle < lb_conn_timeout(env, 0, flow->conn.word) && !is_copied(l, env, flow);
 }
 

@@ -11,7 +11,7 @@ import unittest
 
 from dpdk_test import needs_dpdk
 from failing_servers_test import ClusterExample
-from failover import Balancers
+from failover import VIP, Balancers, Ecmp
 from premises import WAIT_S
 from support import connect, wait_for
 from lab import switch
@@ -130,6 +130,30 @@ class OtherForwardingTest(Takeover, unittest.TestCase):
         with self.power_cut(holder, living + closed):
             self.close(closed)
         self.assert_only_these_live(living)
+
+
+class EcmpTest(Balancers, unittest.TestCase):
+    """The lost node's source moves to one node, and the router sends its clients to both others."""
+    mode, hosts, address, forwards = "xdp", 3, VIP, ("fullnat", "dr")
+
+    def test_takeover_ends_the_flows_that_neither_end_has(self):
+        lost, *others = self.lab.hosts
+        Ecmp.route_to_all(self)
+        self.farm.route([lost])
+        living, closed = self.open(), self.open()
+        self.wait_copied()
+        with switch.dropping(self.lab, switch.between(lost.name, None, switch.port("tcp", 4789))):
+            for connections in closed.values():
+                connections.close(connections.all())
+            count = sum(connections.opened for connections in living.values())
+            wait_for(lambda: self.active(lost) == count, WAIT_S, "the closes have passed")
+            self.assertEqual([self.active(host) for host in others], [2 * count] * 2)
+            self.cut_power(lost)
+            struck = time.monotonic()
+        self.farm.route(others)
+        wait_for(lambda: all(self.active(host) == count for host in others), CLEAN_S, "the closed connections are gone")
+        print(f"{self.id()}: the closed connections were gone {time.monotonic() - struck:.1f} s after the power")
+        self.judge(living)
 
 
 class TakeoverTcIpv6Test(TakeoverTest):

@@ -192,7 +192,7 @@ int servers_end(struct dataplane *dp, const struct dp_mesh *mesh, struct error *
 	flow_events_end(dp, mesh);
 	survival_apply(dp, mesh);
 	if (!dp->sync)
-		LB_SET(tables_of(dp)->director->awaits, LB_AWAITS_NOTHING);
+		director_forget_peers(tables_of(dp));
 	servers_follow_sync(dp, true);
 	return err ?: follow_filter(dp, false, error);
 }

@@ -57,6 +57,7 @@ static void arrived(uint32_t from, uint32_t to, bool is_table, uint64_t at_ms)
 		    !loans_receive(&current->at[to].loans, peer_at(current, to, from), id, (*queue)->statement, (*queue)->size));
 	if (!is_table && peer_at(current, to, from)->said.answer)
 		current->at[to].heard_ms[from] = at_ms;
+	peer_at(current, to, from)->copied_ms = current->peers.at[to].copies.now_ns / 1000000 - (current->peers.now_ms - at_ms);
 }
 
 void lenders_cut(struct lenders *all, uint32_t from, uint32_t to)
@@ -84,10 +85,17 @@ static void boot(struct lenders *all, uint32_t node)
 	const struct director_server server =
 	    setup->ipv6 ? families_server(1, LB_FORWARD_FULLNAT) : bed_server(1, LB_FORWARD_FULLNAT, 1);
 	const uint32_t share = node << LB_POOL_SHARE_SHIFT | (setup->nodes - 1) << LB_POOL_LAST_SHARE_SHIFT;
-	const struct director_service service = {.name = BED_PORT,
-						 .servers = &server,
-						 .server_count = 1,
-						 .options = {.flags = share, .udp_timeout_s = setup->timeout_s}};
+	const uint32_t source_be = htonl(BED_NODE), source_count = setup->is_ecmp && !node;
+	const struct in6_addr source6 = BED_NODE6;
+	const struct director_service service = {
+	    .name = BED_PORT,
+	    .servers = &server,
+	    .server_count = 1,
+	    .sources_be = &source_be,
+	    .source_count = source_count,
+	    .sources6 = &source6,
+	    .source6_count = source_count,
+	    .options = {.flags = setup->is_ecmp ? 0 : share, .udp_timeout_s = setup->timeout_s}};
 	uint32_t groups = 1;
 	struct bed *bed;
 
@@ -134,6 +142,7 @@ void lenders_kill(struct lenders *all, uint32_t node)
 	lenders_hang(all, node);
 	loans_free(&all->at[node].loans);
 	memset(&all->at[node].loans, 0, sizeof(struct loans));
+	all->at[node].knows_loss = false;
 	if (all->peers.at[node].bed)
 		peers_restart_daemon(&all->peers, node);
 }
@@ -147,18 +156,43 @@ void lenders_power_off(struct lenders *all, uint32_t node)
 		all->holder = LENDERS_NOBODY;
 }
 
-void lenders_pass(struct lenders *all, uint32_t ms)
+static struct loan_facts facts_of(const struct lenders *all, uint32_t node)
 {
 	const struct in6_addr source = all->setup.ipv6 ? BED_NODE6 : bed_mapped(BED_NODE);
-	struct loan_facts facts = {.sources = loans_source_bit(&source), .timeout_s = all->setup.timeout_s};
+	const bool holds = node == all->holder;
+	struct loan_facts facts = {.timeout_s = all->setup.timeout_s};
 
+	if (!all->setup.is_ecmp) {
+		facts.sources = loans_source_bit(&source);
+		facts.held = holds ? facts.sources : 0;
+		facts.holds_any = holds;
+	} else if (!node) {
+		facts.has_own = true;
+		facts.lacks_own = !holds;
+		facts.holds_any = holds;
+	}
+	return facts;
+}
+
+/* As dataplane/sync/succession.c and lending.c. */
+static void work(struct lenders *all, uint32_t node)
+{
+	const struct loan_facts facts = facts_of(all, node);
+	struct lender *lender = &all->at[node];
+
+	if (node != all->holder && !lender->knows_loss)
+		peers_lose_source(&all->peers, node);
+	lender->knows_loss = node != all->holder;
+	loans_work(&lender->loans, &facts);
+}
+
+void lenders_pass(struct lenders *all, uint32_t ms)
+{
 	for (uint32_t passed = 0; passed < ms; passed += LENDERS_STEP_MS) {
 		peers_pass(&all->peers, LENDERS_STEP_MS);
-		for (uint32_t node = 0; node < all->setup.nodes; node++) {
-			facts.held = node == all->holder ? facts.sources : 0;
+		for (uint32_t node = 0; node < all->setup.nodes; node++)
 			if (all->at[node].runs && !all->at[node].is_old)
-				loans_work(&all->at[node].loans, &facts);
-		}
+				work(all, node);
 	}
 }
 
@@ -198,6 +232,8 @@ struct passage lenders_send(struct lenders *all, struct ends ends, uint8_t flags
 
 uint32_t lenders_owner(const struct lenders *all, uint16_t port)
 {
+	if (all->setup.is_ecmp)
+		return 0;
 	return (uint32_t)(port - LB_SOURCE_PORT_FIRST) / (all->setup.ports / all->setup.nodes);
 }
 

@@ -9,8 +9,9 @@ enum { LENDERS_STEP_MS = 200, LENDERS_NOBODY = PEERS_MAX };
 
 struct lender {
 	struct loans loans;
-	bool runs;   /* its daemon */
-	bool is_old; /* it knows no loans */
+	bool runs;       /* its daemon */
+	bool is_old;     /* it knows no loans */
+	bool knows_loss; /* it has found the source elsewhere */
 	struct letter *to[PEERS_MAX];
 	uint64_t heard_ms[PEERS_MAX]; /* it has each node's answers up to this time */
 };
@@ -18,6 +19,7 @@ struct lender {
 struct lenders_setup {
 	uint32_t nodes, ports, timeout_s;
 	bool ipv6;
+	bool is_ecmp; /* the source is node 0's own, with all its ports. The others only pass its flows on while they hold it */
 };
 
 struct lenders {

@@ -17,15 +17,18 @@ enum { PROMISE_MS = 1000 * (TIMEOUT_S - 3) }; /* each copy rounds the time to it
 static struct session {
 	struct ends client, seen;
 	uint32_t opener;
+	bool has_rival;               /* it has got a port in use, so some nodes may have the earlier session */
 	uint64_t opened_ms, used_ms;  /* 0: there is none */
 	uint64_t known_ms[PEERS_MAX]; /* since when each node can know of it; 0: it cannot */
 } sessions[PORTS];
 
 static struct lenders *all;
 static struct session *talkers[TALKERS]; /* they outlive many timeouts */
-static uint64_t left_ms[PEERS_MAX];      /* when the source last left each node */
+static bool misses_move[PEERS_MAX];      /* the source has left, and its daemon has not worked since */
+static uint64_t unseen_ms[PEERS_MAX];    /* the last time at which that was so */
 static uint64_t caught_up_ms[PEERS_MAX]; /* when its first doubt since its boot ended; UINT64_MAX: not yet */
-static bool lacks_guard;
+/* The controls take one guard away. */
+static enum { NO_GUARD, CLAIMS, KNOWN_TICK } lacks_guard;
 static struct counts {
 	uint32_t opened, borrowed, refused, excused, wrong;
 } seen;
@@ -45,7 +48,9 @@ static bool is_excused(const struct session *s)
 {
 	const uint32_t owner = lenders_owner(all, s->seen.sport);
 
-	if (all->holder == owner && left_ms[owner] >= s->opened_ms) /* the source has returned */
+	if (s->has_rival)
+		return true;
+	if (unseen_ms[all->holder] >= s->opened_ms)
 		return true;
 	if (caught_up_ms[owner] < s->opened_ms)
 		return false;
@@ -71,21 +76,27 @@ static void learn_from(uint32_t node, uint32_t other)
 			s->known_ms[node] = all->peers.now_ms;
 }
 
-static void answer_late(const struct session *s)
+static void count_wrong(const struct session *s)
 {
-	const struct passage p = lenders_send(all, ends_reverse(s->seen), 0);
-
-	if (p.action != LB_DIRECT_TO_CLIENT || ends_equal(p.ends, ends_reverse(s->client)))
-		return;
 	if (is_excused(s)) {
 		seen.excused++;
 		return;
 	}
 	seen.wrong++;
 	if (!lacks_guard)
-		fprintf(stderr, "at %lu ms node %u gave out port %u, which node %u opened at %lu ms and was last used at %lu ms\n",
-			all->peers.now_ms, all->holder, s->seen.sport, s->opener, s->opened_ms, s->used_ms);
+		fprintf(
+		    stderr,
+		    "at %lu ms node %u has another client for port %u, opened by node %u at %lu ms and last used at %lu ms\n",
+		    all->peers.now_ms, all->holder, s->seen.sport, s->opener, s->opened_ms, s->used_ms);
 	BED_CHECK(lacks_guard);
+}
+
+static void answer_late(const struct session *s)
+{
+	const struct passage p = lenders_send(all, ends_reverse(s->seen), 0);
+
+	if (p.action == LB_DIRECT_TO_CLIENT && !ends_equal(p.ends, ends_reverse(s->client)))
+		count_wrong(s);
 }
 
 static void open_session(void)
@@ -93,6 +104,7 @@ static void open_session(void)
 	const struct ends client = lenders_new_client(all);
 	const struct passage p = lenders_send(all, client, 0);
 	struct session *s;
+	bool has_rival;
 
 	if (p.action != LB_DIRECT_TO_SERVER) {
 		seen.refused++;
@@ -101,7 +113,8 @@ static void open_session(void)
 	s = &sessions[p.ends.sport - LB_SOURCE_PORT_FIRST];
 	if (is_live(s))
 		answer_late(s);
-	*s = (struct session){client, p.ends, all->holder, all->peers.now_ms, all->peers.now_ms, {0}};
+	has_rival = s->used_ms && all->peers.now_ms < s->used_ms + 1000 * TIMEOUT_S + 3000 && is_excused(s);
+	*s = (struct session){client, p.ends, all->holder, has_rival, all->peers.now_ms, all->peers.now_ms, {0}};
 	note_witnesses(s);
 	BED_CHECK(ends_equal(lenders_send(all, ends_reverse(p.ends), 0).ends, ends_reverse(client)));
 	seen.opened++;
@@ -120,6 +133,8 @@ static void push(struct session *s)
 	p = lenders_send(all, ends_reverse(s->seen), 0);
 	if (p.action == LB_DIRECT_TO_CLIENT && ends_equal(p.ends, ends_reverse(s->client)))
 		s->used_ms = all->peers.now_ms;
+	else if (p.action == LB_DIRECT_TO_CLIENT)
+		count_wrong(s);
 }
 
 static void power_off(uint32_t node)
@@ -146,7 +161,8 @@ static void repair(void)
 
 static void disturb(uint32_t node, uint32_t other)
 {
-	const uint32_t choice = below(20), holder = all->holder;
+	const uint32_t kinds = lacks_guard == KNOWN_TICK ? 16 : 20; /* that control would long be excused by lost daemons */
+	const uint32_t choice = below(kinds), holder = all->holder;
 
 	if (choice < 6)
 		repair();
@@ -165,7 +181,16 @@ static void disturb(uint32_t node, uint32_t other)
 	else
 		power_off(node);
 	if (holder != all->holder && holder != LENDERS_NOBODY)
-		left_ms[holder] = all->peers.now_ms;
+		misses_move[holder] = all->peers.at[holder].bed;
+}
+
+static void follow_moves(void)
+{
+	for (uint32_t node = 0; node < all->setup.nodes; node++) {
+		misses_move[node] &= !all->at[node].runs;
+		if (misses_move[node])
+			unseen_ms[node] = all->peers.now_ms;
+	}
 }
 
 static void follow_boots(void)
@@ -182,9 +207,13 @@ static void follow_boots(void)
 
 static void send_traffic(uint32_t load)
 {
-	if (lacks_guard)
+	const bool opens_flows = !all->setup.is_ecmp || !all->holder;
+
+	if (lacks_guard == CLAIMS)
 		lenders_table(all, all->holder)->claimed_targets = 0;
-	for (uint32_t i = below(load); i; i--)
+	if (lacks_guard == KNOWN_TICK)
+		all->peers.at[all->holder].bed->tables.director.state->known_ticks[0] = 0;
+	for (uint32_t i = opens_flows ? below(load) : 0; i; i--)
 		open_session();
 	push(talkers[below(TALKERS)]);
 	push(&sessions[below(PORTS)]);
@@ -213,13 +242,14 @@ static void trace(void)
 }
 
 /* Faults come in bursts, with time for doubts to end and copies to expire between them. */
-static struct counts run(uint32_t nodes, bool ipv6, uint64_t seed, uint32_t steps)
+static struct counts run(uint32_t nodes, bool ipv6, bool is_ecmp, uint64_t seed, uint32_t steps)
 {
 	uint32_t load = 16, next_fault = 200;
 
-	all = lenders_open((struct lenders_setup){nodes, PORTS, TIMEOUT_S, ipv6}, seed);
+	all = lenders_open((struct lenders_setup){nodes, PORTS, TIMEOUT_S, ipv6, is_ecmp}, seed);
 	memset(sessions, 0, sizeof(sessions));
-	memset(left_ms, 0, sizeof(left_ms));
+	memset(misses_move, 0, sizeof(misses_move));
+	memset(unseen_ms, 0, sizeof(unseen_ms));
 	memset(caught_up_ms, 0, sizeof(caught_up_ms));
 	seen = (struct counts){0};
 	for (uint32_t step = 0; step < steps && !seen.wrong; step++) {
@@ -227,6 +257,7 @@ static struct counts run(uint32_t nodes, bool ipv6, uint64_t seed, uint32_t step
 		if (getenv("FL_TRACE"))
 			trace();
 		follow_boots();
+		follow_moves();
 		if (all->holder == LENDERS_NOBODY)
 			move_to(below(nodes));
 		else
@@ -238,9 +269,10 @@ static struct counts run(uint32_t nodes, bool ipv6, uint64_t seed, uint32_t step
 		load = 4 + below(16);
 	}
 	lenders_close(all);
-	printf("%u nodes%s: %u sessions, %u on borrowed ports, %u refused; "
+	printf("%u nodes%s%s: %u sessions, %u on borrowed ports, %u refused; "
 	       "replies to another client: %u within the limits, %u beyond\n",
-	       nodes, lacks_guard ? " without the guard" : "", seen.opened, seen.borrowed, seen.refused, seen.excused, seen.wrong);
+	       nodes, is_ecmp ? " behind ECMP" : "", lacks_guard ? " without a guard" : "", seen.opened, seen.borrowed,
+	       seen.refused, seen.excused, seen.wrong);
 	return seen;
 }
 
@@ -250,8 +282,12 @@ int main(void)
 	const uint64_t seed = bed_seed();
 
 	for (uint32_t nodes = 2; nodes <= PEERS_MAX; nodes++)
-		BED_CHECK(run(nodes, (seed + nodes) % 2, seed + nodes, steps).borrowed);
-	lacks_guard = true;
-	BED_CHECK(run(3, false, seed, 100000).wrong);
+		BED_CHECK(run(nodes, (seed + nodes) % 2, false, seed + nodes, steps).borrowed);
+	BED_CHECK(run(3, seed % 2, true, seed, steps).opened);
+	lacks_guard = CLAIMS;
+	BED_CHECK(run(3, false, false, seed, 100000).wrong);
+	lacks_guard = KNOWN_TICK;
+	BED_CHECK(run(2, false, false, seed, 1000000).wrong);
+	BED_CHECK(run(2, false, true, seed, 1000000).wrong);
 	return 0;
 }

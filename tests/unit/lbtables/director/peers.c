@@ -101,6 +101,17 @@ void peers_restart_daemon(struct peers *all, uint32_t node)
 	start_daemon(&all->at[node], all->at[node].copies.notes);
 }
 
+static bool is_elsewhere(const void *context, uint32_t source_be)
+{
+	(void)context, (void)source_be;
+	return true;
+}
+
+void peers_lose_source(struct peers *all, uint32_t node)
+{
+	copies_review_proofs(&all->at[node].copies, is_elsewhere, NULL);
+}
+
 void peers_grow(struct peers *all, uint32_t node)
 {
 	struct peer *p = &all->at[node];

@@ -7,8 +7,7 @@
  *   - A connection that all nodes had before the takeover delivers its payload afterwards.
  *
  * Half of the histories are behind ECMP, where a client's segments pass any node. In half each node has its share of the ports. In
- * the others it uses all, as a holder does that has borrowed them. UDP has no numbers, so it lacks the first promise in the
- * cases of may_confuse_udp. FL_SEED, FL_ROUNDS.
+ * the others it uses all, as a holder does that has borrowed them. FL_SEED, FL_ROUNDS.
  */
 #include <stdio.h>
 
@@ -351,17 +350,11 @@ static void check_survivors(void)
 	}
 }
 
-static bool is_elsewhere(const void *context, uint32_t source_be)
-{
-	(void)context, (void)source_be;
-	return true;
-}
-
 /*
- * docs/failover.md, "Source ports": borrowed ports at a second takeover within a timeout, and a source that returns to a node which
- * has missed the last packets of its own flows.
+ * These nodes do not run lbtables/loans/, which guards UDP's borrowed ports, and a former holder's own when the source returns.
+ * loans_history_test.c holds those takeovers to the first promise.
  */
-static bool may_confuse_udp(uint32_t successor)
+static bool needs_loans(uint32_t successor)
 {
 	if (!has_shares && all.now_ms < took_over_ms + UDP_LIFE_MS)
 		return true;
@@ -374,7 +367,7 @@ static void take_over(void)
 	const uint32_t former = holder;
 
 	holder = (former + 1 + below(NODES - 1)) % NODES;
-	if (may_confuse_udp(holder))
+	if (needs_loans(holder))
 		udp_is_safe_ms = all.now_ms + UDP_LIFE_MS;
 	took_over_ms = held_until_ms[former] = all.now_ms;
 	if (below(2)) {
@@ -384,7 +377,7 @@ static void take_over(void)
 		peers_restart_daemon(&all, former);
 		peers_follow_events(&all, former);
 		all.at[former].copies.exchanges_proofs = true;
-		copies_review_proofs(&all.at[former].copies, is_elsewhere, NULL);
+		peers_lose_source(&all, former);
 	}
 	all.at[holder].bed->tables.director.director->took_over =
 	    (uint16_t)(all.at[holder].bed->env.now_ns >> LB_TICK_SHIFT) ?: UINT16_MAX;

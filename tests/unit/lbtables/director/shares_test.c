@@ -17,7 +17,7 @@ struct tally {
 
 static struct lenders *open_three(void)
 {
-	return lenders_open((struct lenders_setup){3, PORTS, TIMEOUT_S, false}, seed);
+	return lenders_open((struct lenders_setup){.nodes = 3, .ports = PORTS, .timeout_s = TIMEOUT_S}, seed);
 }
 
 /* flags 0: UDP. */
@@ -225,6 +225,50 @@ static void test_rebooted_successor_learns_from_the_third_node(bool holder_retur
 	lenders_close(all);
 }
 
+/* Node 0 opens sessions and loses the source. Its successor keeps them alive for two timeouts without a copy, and dies. */
+static void test_former_holder_spares_its_ports_for_a_timeout(bool is_ecmp)
+{
+	struct lenders *all = lenders_open((struct lenders_setup){3, PORTS, TIMEOUT_S, false, is_ecmp}, seed);
+	struct ends sessions[PORTS / 8];
+	bool is_used[PORTS] = {0};
+
+	for (struct ends *s = sessions; s < sessions + PORTS / 8; s++) {
+		*s = open_flow(all, lenders_new_client(all), 0).ends;
+		is_used[s->sport - LB_SOURCE_PORT_FIRST] = true;
+	}
+	lenders_pass(all, SETTLE_MS);
+	all->holder = 1;
+	lenders_pass(all, SETTLE_MS);
+	all->peers.at[1].to[0].stalls_until_ms = UINT64_MAX;
+	for (uint32_t round = 0; round < 4; round++) {
+		lenders_pass(all, 500 * TIMEOUT_S);
+		for (const struct ends *s = sessions; s < sessions + PORTS / 8; s++)
+			BED_CHECK(lenders_send(all, ends_reverse(*s), 0).action == LB_DIRECT_TO_CLIENT);
+	}
+	lenders_power_off(all, 1);
+	all->holder = 0;
+	lenders_pass(all, 1000 * TIMEOUT_S);
+	BED_CHECK(!count_clashes(all, PORTS / 8, is_used));
+	lenders_pass(all, 1000 * TIMEOUT_S + SETTLE_MS);
+	BED_CHECK(count_clashes(all, PORTS / 4, is_used) > PORTS / 64);
+	lenders_close(all);
+}
+
+/* With its copies in time, a holder that returns has all its ports, even beside a dead node. */
+static void test_former_holder_frees_the_ports_of_ended_flows(void)
+{
+	struct lenders *all = open_three();
+
+	lenders_power_off(all, 2);
+	lenders_pass(all, 1000 * DOUBT_S);
+	BED_CHECK(serves(run_sessions(all, 7, TIMEOUT_S), 1));
+	all->holder = 1;
+	lenders_pass(all, 2000 * DOUBT_S);
+	all->holder = 0;
+	BED_CHECK(serves(run_sessions(all, 7, TIMEOUT_S), 1));
+	lenders_close(all);
+}
+
 static void test_service_with_fewer_directors_needs_all_nodes(void)
 {
 	BED_CHECK(lb_loan_shares(3 << LB_LOAN_NODES_SHIFT | 7, 2) == 3);
@@ -246,7 +290,8 @@ static void test_short_statement_is_refused(void)
 /* That takes 93 % of the ports. */
 static void test_200_sessions_a_second(uint32_t nodes)
 {
-	struct lenders *all = lenders_open((struct lenders_setup){nodes, LB_SHARE_PORTS, DIRECTOR_UDP_TIMEOUT_S, false}, seed);
+	struct lenders *all = lenders_open(
+	    (struct lenders_setup){.nodes = nodes, .ports = LB_SHARE_PORTS, .timeout_s = DIRECTOR_UDP_TIMEOUT_S}, seed);
 
 	BED_CHECK(serves(run_sessions(all, 200, 700), (1U << nodes) - 1));
 	lenders_close(all);
@@ -265,6 +310,9 @@ int main(void)
 	test_loan_ends_with_the_daemon_and_returns_with_it();
 	test_rebooted_successor_learns_from_the_third_node(false);
 	test_rebooted_successor_learns_from_the_third_node(true);
+	test_former_holder_spares_its_ports_for_a_timeout(false);
+	test_former_holder_spares_its_ports_for_a_timeout(true);
+	test_former_holder_frees_the_ports_of_ended_flows();
 	test_service_with_fewer_directors_needs_all_nodes();
 	test_short_statement_is_refused();
 	if (getenv("FL_LONG")) {
