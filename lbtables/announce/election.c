@@ -158,13 +158,18 @@ static void begin_tick(struct election *e, uint64_t now_ms)
 	e->was_paused = e->now_ms && now_ms >= e->now_ms + DEAD_MS;
 	e->now_ms = now_ms;
 	e->tick++;
-	if (e->facts.is_waiting)
-		e->waited_tick = e->tick;
 	e->took_over = false;
 	e->is_competing = false;
 	e->readiness = lb_announce_readiness(e->table, now_ms);
 	e->is_behind = standing_is_behind(&e->lag, e->facts.revision, &e->peers, now_ms);
 	tick_links(e);
+}
+
+static bool has_route(const struct election *e, const struct election_address *a)
+{
+	if (!a->offer.keeps_route || e->is_behind)
+		return false;
+	return !e->facts.is_drained && !lb_read_once(&e->table->leaving_ms);
 }
 
 static void judge_node(struct election *e)
@@ -180,6 +185,8 @@ static void judge_node(struct election *e)
 		a->query_flags = 0;
 		entry->unserved = unserved_of(e, entry);
 		entry->is_cut_off = is_cut_off(e, entry);
+		if (e->facts.is_waiting || !has_route(e, a))
+			a->unready_tick = e->tick;
 	}
 }
 
@@ -198,9 +205,9 @@ void election_tick(struct election *e, uint64_t now_ms)
 }
 
 /* The replies to a flow from the node's own source would go to the stand-in, before the flow's copy. */
-static bool awaits_own_source(const struct election *e)
+static bool awaits_own_source(const struct election *e, const struct election_address *routed)
 {
-	if (e->tick - e->waited_tick >= HOMECOMING_TICKS)
+	if (e->tick - routed->unready_tick >= HOMECOMING_TICKS)
 		return false;
 	FOR_EACH_ENTRY (e, entry)
 		if (is_homed(entry) && entry->ifindex && !ADDRESS_OF(e, entry)->offer.unserved && !is_held(entry))
@@ -211,11 +218,9 @@ static bool awaits_own_source(const struct election *e)
 /* Rule 10. */
 bool election_exports(const struct election *e, uint32_t entry, bool is_exported)
 {
-	if (!e->addresses[entry].offer.keeps_route || e->is_behind)
-		return false;
-	if (e->facts.is_drained || lb_read_once(&e->table->leaving_ms))
+	if (!has_route(e, &e->addresses[entry]))
 		return false;
 	if (is_exported)
 		return true;
-	return !e->facts.is_waiting && !awaits_own_source(e);
+	return !e->facts.is_waiting && !awaits_own_source(e, &e->addresses[entry]);
 }

@@ -61,6 +61,7 @@ struct election_standby {
 
 struct election_address {
 	struct election_offer offer; /* the caller sets it */
+	uint32_t unready_tick;       /* the last in which the node had no route to export, or waited for its peers' flows */
 	struct witness_link *link;   /* NULL: the node is no candidate */
 	uint64_t held_ms;            /* when it last held the address */
 	bool had_sound_link;
@@ -106,8 +107,7 @@ struct election {
 	struct standing_revision claimed_revision; /* the latest that a holder has had */
 	uint64_t now_ms;
 	uint32_t tick;
-	bool was_paused;      /* before this tick, and for long enough to have been replaced */
-	uint32_t waited_tick; /* the last with facts.is_waiting */
+	bool was_paused; /* before this tick, and for long enough to have been replaced */
 	uint8_t readiness, told_readiness;
 	uint32_t link_count;
 	struct election_address addresses[LB_ANNOUNCED_MAX];

@@ -589,6 +589,29 @@ static void test_a_node_that_boots_exports_its_route_only_with_its_source(void *
 	assert_int_not_equal(entry_of(home)->term, 0);
 }
 
+static void test_a_node_whose_link_returns_exports_its_route_only_with_its_source(void **state)
+{
+	const int home = 1;
+
+	(void)state;
+	begin();
+	for (int i = 0; i < NODES; i++) {
+		entry_of(i)->methods |= LB_ANNOUNCE_HOMED;
+		site.nodes[i].unserved = i != home;
+	}
+	site_run(SETTLE_MS);
+	node_set_carrier(home, false);
+	site.nodes[home].lacks_servers_route = true;
+	site_run(SETTLE_MS);
+	assert_false(site.nodes[home].exports);
+	node_set_carrier(home, true);
+	site.nodes[home].lacks_servers_route = false;
+	for (uint32_t ms = 0; ms < SETTLE_MS && !site.nodes[home].exports; ms += STEP_MS)
+		site_step();
+	assert_true(site.nodes[home].exports);
+	assert_int_not_equal(entry_of(home)->term, 0);
+}
+
 static void test_address_stays_while_nodes_see_a_failure_one_after_the_other(void **state)
 {
 	int first;
@@ -639,6 +662,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_terms_wrap_around, seed),
 	    cmocka_unit_test_setup(test_a_source_stays_at_home_while_that_node_forwards, seed),
 	    cmocka_unit_test_setup(test_a_node_that_boots_exports_its_route_only_with_its_source, seed),
+	    cmocka_unit_test_setup(test_a_node_whose_link_returns_exports_its_route_only_with_its_source, seed),
 	    cmocka_unit_test_setup(test_address_stays_while_nodes_see_a_failure_one_after_the_other, seed),
 	};
 	const int failed = cmocka_run_group_tests(tests, NULL, NULL);

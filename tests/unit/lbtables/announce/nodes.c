@@ -230,10 +230,11 @@ static void tell_facts(int node, struct family *f)
 	n->is_waiting &= lacks_flows && site.now_ms < n->started_ms + WAIT_MS;
 	facts.is_waiting = n->is_waiting;
 	for (uint32_t i = 0; i < f->table.count; i++)
-		f->election.addresses[i].offer = (struct election_offer){.unserved = n->unserved + n->finds_server_down,
-									 .is_useless = n->finds_server_down,
-									 .keeps_route = !n->finds_server_down,
-									 .source_be = network_entry(node, node).addr_be};
+		f->election.addresses[i].offer =
+		    (struct election_offer){.unserved = n->unserved + n->finds_server_down,
+					    .is_useless = n->finds_server_down,
+					    .keeps_route = !n->finds_server_down && !n->lacks_servers_route,
+					    .source_be = network_entry(node, node).addr_be};
 	election_set_facts(&f->election, &facts, site.now_ms);
 }
 

@@ -47,6 +47,7 @@ struct node {
 	uint8_t handicap;
 	bool has_lost_ping[STATIONS]; /* since it began to compete */
 	bool finds_server_down;
+	bool lacks_servers_route; /* it has nothing to export, and seems no worse to its peers */
 	uint32_t contrary_checks;
 	uint64_t revision;
 	uint64_t applying_ms; /* as in struct election_facts */
