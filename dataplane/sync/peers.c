@@ -458,6 +458,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 	sum_up(all);
 	sync_fitness_tell_election(all);
 	probe_ms = sync_succession_work(all);
+	send_batch(all);
 	*timeout_ms = has_backlog ? 0 : timeout_of(all, probe_ms);
 	return count;
 }

@@ -32,9 +32,9 @@ static const struct pass {
 };
 enum { PASSES = sizeof(passes) / sizeof(passes[0]) };
 
-void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms)
+void sync_probes_begin(struct sync_probes *probes, uint64_t at_ms)
 {
-	probes->began_ms = now_ms;
+	probes->began_ms = at_ms;
 	probes->pass = probes->next = 0;
 }
 

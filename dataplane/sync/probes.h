@@ -28,7 +28,7 @@ struct sync_probes {
 };
 
 /* The node has got a source, or lost a peer. */
-void sync_probes_begin(struct sync_probes *probes, uint64_t now_ms);
+void sync_probes_begin(struct sync_probes *probes, uint64_t at_ms);
 /* Sends a few. lost_origins: a bit for each. Returns when it is due again; UINT64_MAX: never. */
 uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *copies, const struct sync_sources *sources,
 			  uint64_t lost_origins);

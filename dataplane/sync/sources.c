@@ -43,13 +43,25 @@ static int compare_names(const void *a, const void *b)
 	return (first->name > second->name) - (first->name < second->name);
 }
 
-enum source_place sync_sources_place(const struct sync_sources *sources, uint32_t name)
+static const struct sync_source *find(const struct sync_sources *sources, uint32_t name)
 {
 	const struct sync_source key = {.name = name};
-	const struct sync_source *found =
-	    sources->count ? bsearch(&key, sources->at, sources->count, sizeof(key), compare_names) : NULL;
+
+	return sources->count ? bsearch(&key, sources->at, sources->count, sizeof(key), compare_names) : NULL;
+}
+
+enum source_place sync_sources_place(const struct sync_sources *sources, uint32_t name)
+{
+	const struct sync_source *found = find(sources, name);
 
 	return found ? found->place : SOURCE_UNKNOWN;
+}
+
+bool sync_sources_get_replies(const struct sync_sources *sources, uint32_t name)
+{
+	const struct sync_source *found = find(sources, name);
+
+	return found && (found->place == SOURCE_HERE || found->is_own);
 }
 
 int sync_sources_follow(struct sync_sources *sources, const struct dp_mesh *mesh, const struct lb_director *director)
@@ -66,10 +78,11 @@ int sync_sources_follow(struct sync_sources *sources, const struct dp_mesh *mesh
 		for (uint32_t i = 0; i < s->moving_source_count && !err; i++) {
 			const struct dp_moving_source *source = &s->moving_sources[i];
 			const uint32_t name = director_name_of(director, &source->address.in6);
+			const bool is_own = source->ports == DP_PORTS_OWN;
 			const uint8_t udp_ports = moves_udp ? (uint8_t)source->ports : DP_PORTS_OF_PEER;
 			const uint8_t place = (uint8_t)sync_sources_place(sources, name);
 
-			err = add(&next, (struct sync_source){source->address, name, udp_ports, place});
+			err = add(&next, (struct sync_source){source->address, name, is_own, udp_ports, place});
 		}
 	}
 	if (err) {

@@ -12,6 +12,7 @@ enum source_place { SOURCE_UNKNOWN /* or it never moves */, SOURCE_HERE, SOURCE_
 struct sync_source {
 	struct ip_address address;
 	uint32_t name;     /* as in a flow's entry */
+	bool is_own;       /* behind ECMP */
 	uint8_t udp_ports; /* enum dp_source_ports; DP_PORTS_OF_PEER too if none of its services has UDP */
 	uint8_t place;     /* enum source_place */
 };
@@ -35,5 +36,7 @@ int sync_sources_look(const struct sync_sources *sources, const char *pin_dir, s
 /* Takes that result. Returns 1 << enum source_place for each place to which a source has moved. */
 uint32_t sync_sources_take(struct sync_sources *sources, const struct sync_holdings *holdings);
 enum source_place sync_sources_place(const struct sync_sources *sources, uint32_t name);
+/* Does the node hold it, or is it the node's own, which comes home? */
+bool sync_sources_get_replies(const struct sync_sources *sources, uint32_t name);
 void sync_sources_free(struct sync_sources *sources);
 #endif

@@ -11,7 +11,8 @@ struct sync_succession {
 	struct sync_sources sources; /* only the driver changes the list, so it reads that without the lock */
 	struct sync_probes probes;
 	uint32_t moves;        /* of sync_sources_take, since the last work */
-	uint64_t lost_origins; /* a bit for each */
+	uint32_t joined_peers; /* a bit for each */
+	uint64_t lost_origins; /* likewise */
 };
 
 /* Returns when it is due again; UINT64_MAX: only after a change. */

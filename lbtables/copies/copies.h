@@ -119,11 +119,13 @@ void copies_purge(struct copies *c, uint32_t origin);
 /* The peer that has seen the last packet of the flow with this index. 0: this node. */
 uint32_t copies_origin_at(const struct copies *c, uint32_t index);
 
-/* Does another node hold the source with this name (lb_conn_name)? */
+/* Of the source with this name (lb_conn_name). */
 typedef bool copies_source_test(const void *context, uint32_t source_be);
 /*
  * After the node has lost a source, whose new holder may give its ports to other clients, and after a change of exchanges_proofs.
  * It makes such flows unproven (lb_proof.h), and proves those whose proof might never come.
  */
 void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, const void *context);
+/* Behind ECMP: asks all peers for the clients' numbers of the unproven flows whose replies come here, or soon will. */
+void copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context);
 #endif

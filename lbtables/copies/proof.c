@@ -124,3 +124,24 @@ void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, co
 		}
 	}
 }
+
+/* A copy that is sent with the keep-alive comes too late for the client's answer, and Linux answers only one in 500 ms. */
+void copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context)
+{
+	const uint64_t unproven_reply = LB_CONN_LIVE | LB_CONN_REPLY | LB_CONN_UNPROVEN;
+	struct lb_env env = {.tables = &c->tables->director};
+
+	for (uint32_t index = 0; index < c->entries; index++) {
+		struct entry reply, client;
+
+		if (!lb_read_once(&env.tables->tags[index / LB_CONN_WAYS]) || !entry_read(env.tables, index, &reply))
+			continue;
+		if ((reply.conn.word & (LB_CONN_KIND | LB_CONN_UNPROVEN)) != unproven_reply || !lb_conn_is_open(reply.conn.word))
+			continue;
+		client = entry_opposite(&reply);
+		if (moves_by_arp(c, client.conn.word) || !gets_replies(context, (uint32_t)client.conn.to_addrs))
+			continue;
+		if (entry_find(&env, client, &client))
+			proof_send(c, &client, COPY_PROOF_WANTED);
+	}
+}

@@ -101,7 +101,7 @@ void peers_restart_daemon(struct peers *all, uint32_t node)
 	start_daemon(&all->at[node], all->at[node].copies.notes);
 }
 
-static bool is_elsewhere(const void *context, uint32_t source_be)
+static bool is_any_source(const void *context, uint32_t source_be)
 {
 	(void)context, (void)source_be;
 	return true;
@@ -109,7 +109,12 @@ static bool is_elsewhere(const void *context, uint32_t source_be)
 
 void peers_lose_source(struct peers *all, uint32_t node)
 {
-	copies_review_proofs(&all->at[node].copies, is_elsewhere, NULL);
+	copies_review_proofs(&all->at[node].copies, is_any_source, NULL);
+}
+
+void peers_get_source(struct peers *all, uint32_t node)
+{
+	copies_ask_for_proofs(&all->at[node].copies, is_any_source, NULL);
 }
 
 void peers_grow(struct peers *all, uint32_t node)

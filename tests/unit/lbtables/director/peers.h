@@ -43,8 +43,9 @@ void peers_follow_events(struct peers *all, uint32_t node);
 void peers_power_off(struct peers *all, uint32_t node);
 /* It keeps its tables and notes, and loses its connections. */
 void peers_restart_daemon(struct peers *all, uint32_t node);
-/* Its daemon finds that another node has the source. */
+/* Its daemon finds that the source has left, or has come. */
 void peers_lose_source(struct peers *all, uint32_t node);
+void peers_get_source(struct peers *all, uint32_t node);
 void peers_grow(struct peers *all, uint32_t node);
 /* One direction. Whatever was on its way is lost. */
 void peers_link(struct peers *all, uint32_t from, uint32_t to, bool up);

@@ -4,7 +4,7 @@
  * and answer as RFC 9293 says. The model promises two things:
  *
  *   - A server's payload reaches no client but its own.
- *   - A connection that all nodes had before the takeover delivers its payload afterwards.
+ *   - A connection that all nodes had before the takeover delivers its payload afterwards, by its first retransmission.
  *
  * Half of the histories are behind ECMP, where a client's segments pass any node. In half each node has its share of the ports. In
  * the others it uses all, as a holder does that has borrowed them. FL_SEED, FL_ROUNDS.
@@ -23,7 +23,6 @@ enum {
 	STEPS = 1500,
 	ANSWERS_MAX = 8, /* two ends that disagree would challenge each other for ever */
 	COPY_MS = 4000,
-	RETRANSMISSIONS = 8,
 	UDP_TIMEOUT_S = 5,
 	UDP_LIFE_MS = 7000, /* with the ticks' rounding */
 };
@@ -341,8 +340,8 @@ static void check_survivors(void)
 			continue;
 		BED_CHECK(server);
 		send_payload(server, true);
-		for (uint32_t i = 0; i < (is_ecmp ? RETRANSMISSIONS : 1) && !has_sent_all(server); i++) {
-			peers_pass(&all, is_ecmp ? PEERS_DELAY_MS : 0);
+		if (!has_sent_all(server)) {
+			peers_pass(&all, is_ecmp ? 2 * PEERS_DELAY_MS : 0);
 			send_payload(server, true);
 		}
 		BED_CHECK(has_sent_all(server) && c->state == OPEN && c->expected == server->next);
@@ -384,8 +383,11 @@ static void take_over(void)
 	let_servers_push(1);
 	peers_link_all(&all, true);
 	timely_since_ms = all.now_ms;
-	if (is_ecmp) /* the routers send a node no clients before it has the flows */
+	if (is_ecmp) { /* the routers send a node no clients before it has the flows */
 		peers_pass(&all, COPY_MS);
+		peers_get_source(&all, holder);
+		peers_pass(&all, 2 * PEERS_DELAY_MS);
+	}
 	check_survivors();
 	for (struct socket *c = clients; c < clients + CLIENTS; c++) {
 		if (c->is_copied) /* the node that has returned must get it again */
