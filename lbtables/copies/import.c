@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Merges a copy into the flow table. Entries change as a program would change them, so the loads stay exact. */
 #include "lbtables/copies/internal.h"
+#include "lbtables/director/shares.h"
 
 enum { LATER = 2 }; /* ticks: those of two nodes begin at different moments */
 
@@ -30,6 +31,14 @@ static bool find_mate(struct lb_env *env, const struct entry *e, struct entry *m
 	return is_translated(e->conn.word) && entry_find(env, wanted, mate) && has_same_target(&wanted, mate);
 }
 
+/* A peer that says such a flow has ended may have missed its last packets too. So the sweep frees its port (lb_share_idle). */
+static bool guards_port(struct lb_env *env, const struct entry *client, const struct entry *reply)
+{
+	const uint64_t kind = LB_CONN_UDP | LB_CONN_REPLY | LB_CONN_UNPROVEN;
+
+	return (reply->conn.word & kind) == kind && shares_must_guard(env, client);
+}
+
 /* These three return false if a packet has changed the entry meanwhile. */
 static bool remove_flow(struct copies *c, const struct entry *e)
 {
@@ -45,7 +54,7 @@ static bool remove_flow(struct copies *c, const struct entry *e)
 		note->tick = note_for(&e->conn).tick; /* a peer may have this time from the whole table, and ignores older news */
 		notes_retire(c, e->index, true);
 	}
-	if (!has_mate)
+	if (!has_mate || guards_port(&env, e, &mate))
 		return true;
 	return lb_conn_remove(&env, mate.index, mate.conn.word);
 }
@@ -384,7 +393,7 @@ static bool merge(struct import *i, enum copy_result *result)
 	}
 	if (is_closed(word) && !lb_conn_lingers(word))
 		return true;
-	if (is_translated(word) && entry_find(&i->env, entry_opposite(&i->in), &port)) {
+	while (is_translated(word) && entry_find(&i->env, entry_opposite(&i->in), &port)) { /* its client's entry may go alone */
 		const bool is_used = find_mate(&i->env, &port, &holder);
 
 		if (is_used && !wins(i, &holder))

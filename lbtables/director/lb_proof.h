@@ -18,6 +18,7 @@
  * The flag means less in the client's entry: the node wants the numbers of its next segment. Behind ECMP that may pass another
  * node, and the copies carry them (lbtables/copies/proof.c).
  */
+#include "lbtables/director/lb_note.h"
 #include "lbtables/director/lb_open.h"
 #include "lbtables/director/lb_said.h"
 
@@ -153,6 +154,19 @@ lb_cold int lb_proof_reply(struct lb_env *env, struct lb_directed *d)
 }
 
 /*
+ * A server still sends to the port of an expired flow, and nobody knows for which client. The entry stays at the end of its life,
+ * so it proves nothing, but keeps the port until the known tick has caught up (lb_share_idle).
+ */
+lb_inline void lb_proof_hold_port(struct lb_env *env, const struct lb_directed *d)
+{
+	const uint64_t word = d->flow.conn.word;
+	const int32_t timeout = lb_conn_timeout(env, 0, word);
+
+	if ((word & LB_CONN_REPLY) && lb_conn_idle(word, d->now) > timeout)
+		lb_note_time(env, &d->flow, d->now - (uint32_t)timeout, 0);
+}
+
+/*
  * UDP has no numbers, but a flow keeps its port for a known time after its last packet (lb_port_yields_udp). The copy's time is not
  * later than that packet's, so a copy that has not rested as long is the port's present flow. 1: it is, and its entry is proven.
  */
@@ -174,8 +188,10 @@ lb_cold int lb_proof_by_time(struct lb_env *env, struct lb_directed *d)
 		keeps_port--;
 	if (keeps_port > LB_TICKS_COPY && lb_expects_one_reply(lb_conn_options(env, word), published_be, target_be))
 		keeps_port = LB_TICKS_COPY;
-	if (lb_conn_idle(word, d->now) >= keeps_port)
+	if (lb_conn_idle(word, d->now) >= keeps_port) {
+		lb_proof_hold_port(env, d);
 		return 0;
+	}
 	lb_proof_mark(env, &d->flow, false);
 	return 1;
 }

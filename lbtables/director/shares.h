@@ -20,8 +20,11 @@ static inline bool shares_own_has(struct lb_env *env, const struct entry *flow)
 	return lb_range_has(lb_share_range(options, lb_share_own(options), range), lb_swap16((uint16_t)flow->conn.to_ports));
 }
 
-static inline bool shares_pool_has_source(const struct lb_director_tables *t, uint32_t pool, const struct entry *flow)
+/* Behind ECMP: is its source one from which this node opens flows? */
+static inline bool shares_is_own_source(const struct lb_director_tables *t, const struct entry *flow)
 {
+	const uint32_t pool = t->servers[lb_conn_server(flow->conn.word)].pool;
+
 	if (flow->conn.word & LB_CONN_SERVER6) {
 		for (uint32_t i = 0; i < t->ipv6.pools[pool].source_count; i++)
 			if (lb_addr6_equal(t->ipv6.pools[pool].sources[i], flow->whole.source))
@@ -34,11 +37,20 @@ static inline bool shares_pool_has_source(const struct lb_director_tables *t, ui
 	return false;
 }
 
-/* Could the node give it to a new flow without a loan? A pool lacks a shared source while keepalived has that elsewhere. */
-static inline bool shares_may_give(struct lb_env *env, const struct entry *flow)
+/*
+ * Must the node remember this UDP port while a peer may be using it? It could give it out, or must mark it for a lender that
+ * reboots. While peers lend, the node is in no doubt and needs their ports.
+ */
+static inline bool shares_must_guard(struct lb_env *env, const struct entry *flow)
 {
-	if (lb_share_count(lb_conn_options(env, flow->conn.word)) > 1)
-		return shares_own_has(env, flow);
-	return shares_pool_has_source(env->tables, env->tables->servers[lb_conn_server(flow->conn.word)].pool, flow);
+	const struct lb_server *server = &env->tables->servers[lb_conn_server(flow->conn.word)];
+	const struct lb_loans *loans = &env->tables->state->loans.families[(flow->conn.word & LB_CONN_SERVER6) != 0];
+	const bool has_lenders = __builtin_popcount((uint16_t)LB_ONCE(loans->offerers)) > 1;
+
+	if (lb_share_count(lb_conn_options(env, flow->conn.word)) == 1)
+		return shares_is_own_source(env->tables, flow);
+	if (shares_own_has(env, flow))
+		return true;
+	return !has_lenders && (LB_ONCE(loans->memory.targets) >> lb_loan_target(server, &flow->conn) & 1);
 }
 #endif

@@ -64,7 +64,7 @@ static bool read_open(struct lb_env *env, uint32_t index, uint64_t word, struct 
 	return entry_find(env, entry_opposite(client), reply) && lb_conn_is_mate(env, &client->conn, &reply->conn);
 }
 
-/* Is it a reply's entry that keeps the node from giving out a port which a peer may still be using? */
+/* Is it a reply's entry whose port a peer may still be using? */
 static bool guards_port(struct lb_env *env, uint32_t index, uint64_t word, uint32_t now)
 {
 	struct entry reply, client;
@@ -74,7 +74,7 @@ static bool guards_port(struct lb_env *env, uint32_t index, uint64_t word, uint3
 	if (lb_share_idle(env, word, now) >= lb_conn_timeout(env, 0, word) || !entry_read(env->tables, index, &reply))
 		return false;
 	client = entry_opposite(&reply);
-	return shares_may_give(env, &client);
+	return shares_must_guard(env, &client);
 }
 
 /* An open connection's reply's entry would outlive its client's (lb_note.h). */

@@ -131,7 +131,7 @@ static void survey(struct loans *l)
 	const uint64_t watched = l->wanted_targets | table->memory.targets | table->claimed_targets;
 	const uint64_t found = loans_survey(l, watched);
 
-	table->memory.targets = l->own.head.is_in_doubt ? watched : l->wanted_targets | found;
+	LB_SET(table->memory.targets, l->own.head.is_in_doubt ? watched : l->wanted_targets | found);
 	l->own.head.targets = table->memory.targets;
 	l->marks_digest = found ? ring_name(l->own.marks, sizeof(l->own.marks)) : 0;
 	l->surveyed_ms = now_of(l);

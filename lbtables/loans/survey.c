@@ -19,7 +19,9 @@ static bool is_copied(const struct loans *l, struct lb_env *env, const struct en
 
 static bool needs_mark(const struct loans *l, struct lb_env *env, const struct entry *flow, uint64_t source_bit, uint32_t port)
 {
-	const int32_t idle = lb_conn_idle(flow->conn.word, (uint32_t)(l->copies->now_ns >> LB_TICK_SHIFT));
+	const uint32_t now = (uint32_t)(l->copies->now_ns >> LB_TICK_SHIFT);
+	const int32_t idle =
+	    l->own.head.is_in_doubt ? lb_share_idle(env, flow->conn.word, now) : lb_conn_idle(flow->conn.word, now);
 
 	if (!(l->sources & source_bit) || port < LB_SOURCE_PORT_FIRST || !lb_conn_is_masqueraded(&flow->conn))
 		return false;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
  * Random histories of UDP sessions on a crowded source, while nodes die, daemons hang, links split or stall, and the source moves
- * to any node, as keepalived may move it. FL_SEED, FL_STEPS.
+ * to any node, as keepalived may move it. FL_SEED, FL_STEPS, FL_LONG.
  *
  * The model is the server, which may answer a port for the whole timeout after its last datagram. It does so at the worst moment:
  * as soon as another client has got that port.
@@ -17,13 +17,14 @@ enum { PROMISE_MS = 1000 * (TIMEOUT_S - 3) }; /* each copy rounds the time to it
 static struct session {
 	struct ends client, seen;
 	uint32_t opener;
-	bool has_rival;               /* it has got a port in use, so some nodes may have the earlier session */
+	bool has_rival;               /* within the limits, a node has had another client for its port, and copies spread that */
 	uint64_t opened_ms, used_ms;  /* 0: there is none */
 	uint64_t known_ms[PEERS_MAX]; /* since when each node can know of it; 0: it cannot */
 } sessions[PORTS];
 
 static struct lenders *all;
 static struct session *talkers[TALKERS]; /* they outlive many timeouts */
+static uint64_t left_ms[PEERS_MAX];      /* when the source last left each node */
 static bool misses_move[PEERS_MAX];      /* the source has left, and its daemon has not worked since */
 static uint64_t unseen_ms[PEERS_MAX];    /* the last time at which that was so */
 static uint64_t caught_up_ms[PEERS_MAX]; /* when its first doubt since its boot ended; UINT64_MAX: not yet */
@@ -54,6 +55,9 @@ static bool is_excused(const struct session *s)
 		return true;
 	if (caught_up_ms[owner] < s->opened_ms)
 		return false;
+	/* The owner has passed the flow itself and forgotten that, and the peers' copies may have expired. */
+	if (all->holder == owner && left_ms[owner] >= s->opened_ms)
+		return true;
 	return caught_up_ms[all->holder] >= s->opened_ms && !s->known_ms[all->holder];
 }
 
@@ -76,22 +80,22 @@ static void learn_from(uint32_t node, uint32_t other)
 			s->known_ms[node] = all->peers.now_ms;
 }
 
-static void count_wrong(const struct session *s)
+static void count_wrong(struct session *s)
 {
 	if (is_excused(s)) {
 		seen.excused++;
+		s->has_rival = true;
 		return;
 	}
 	seen.wrong++;
 	if (!lacks_guard)
-		fprintf(
-		    stderr,
-		    "at %lu ms node %u has another client for port %u, opened by node %u at %lu ms and last used at %lu ms\n",
-		    all->peers.now_ms, all->holder, s->seen.sport, s->opener, s->opened_ms, s->used_ms);
+		fprintf(stderr,
+			"at %lu ms node %u has another client for port %u, opened by node %u at %lu ms and last used at %lu ms\n",
+			all->peers.now_ms, all->holder, s->seen.sport, s->opener, s->opened_ms, s->used_ms);
 	BED_CHECK(lacks_guard);
 }
 
-static void answer_late(const struct session *s)
+static void answer_late(struct session *s)
 {
 	const struct passage p = lenders_send(all, ends_reverse(s->seen), 0);
 
@@ -180,8 +184,10 @@ static void disturb(uint32_t node, uint32_t other)
 		lenders_kill(all, node);
 	else
 		power_off(node);
-	if (holder != all->holder && holder != LENDERS_NOBODY)
-		misses_move[holder] = all->peers.at[holder].bed;
+	if (holder == all->holder || holder == LENDERS_NOBODY)
+		return;
+	left_ms[holder] = all->peers.now_ms;
+	misses_move[holder] = all->peers.at[holder].bed;
 }
 
 static void follow_moves(void)
@@ -248,6 +254,7 @@ static struct counts run(uint32_t nodes, bool ipv6, bool is_ecmp, uint64_t seed,
 
 	all = lenders_open((struct lenders_setup){nodes, PORTS, TIMEOUT_S, ipv6, is_ecmp}, seed);
 	memset(sessions, 0, sizeof(sessions));
+	memset(left_ms, 0, sizeof(left_ms));
 	memset(misses_move, 0, sizeof(misses_move));
 	memset(unseen_ms, 0, sizeof(unseen_ms));
 	memset(caught_up_ms, 0, sizeof(caught_up_ms));
@@ -286,6 +293,8 @@ int main(void)
 	BED_CHECK(run(3, seed % 2, true, seed, steps).opened);
 	lacks_guard = CLAIMS;
 	BED_CHECK(run(3, false, false, seed, 100000).wrong);
+	if (!getenv("FL_LONG")) /* these take long to fail, and shares_test.c has one such history */
+		return 0;
 	lacks_guard = KNOWN_TICK;
 	BED_CHECK(run(2, false, false, seed, 1000000).wrong);
 	BED_CHECK(run(2, false, true, seed, 1000000).wrong);

@@ -226,11 +226,11 @@ static void test_rebooted_successor_learns_from_the_third_node(bool holder_retur
 }
 
 /* Node 0 opens sessions and loses the source. Its successor keeps them alive for two timeouts without a copy, and dies. */
-static void test_former_holder_spares_its_ports_for_a_timeout(bool is_ecmp)
+static void test_former_holder_spares_ports_that_may_be_in_use(bool is_ecmp)
 {
 	struct lenders *all = lenders_open((struct lenders_setup){3, PORTS, TIMEOUT_S, false, is_ecmp}, seed);
 	struct ends sessions[PORTS / 8];
-	bool is_used[PORTS] = {0};
+	bool is_used[PORTS] = {0}, is_still_used[PORTS] = {0};
 
 	for (struct ends *s = sessions; s < sessions + PORTS / 8; s++) {
 		*s = open_flow(all, lenders_new_client(all), 0).ends;
@@ -249,6 +249,14 @@ static void test_former_holder_spares_its_ports_for_a_timeout(bool is_ecmp)
 	all->holder = 0;
 	lenders_pass(all, 1000 * TIMEOUT_S);
 	BED_CHECK(!count_clashes(all, PORTS / 8, is_used));
+	for (uint32_t ms = 0; ms < 3000 * TIMEOUT_S; ms += SETTLE_MS) { /* the servers go on sending */
+		for (const struct ends *s = sessions; s < sessions + PORTS / 8; s++)
+			BED_CHECK(lenders_send(all, ends_reverse(*s), 0).reason == LB_REASON_DROP_SERVER_STALE);
+		lenders_pass(all, SETTLE_MS);
+	}
+	for (const struct ends *s = sessions; s < sessions + PORTS / 8; s++)
+		is_still_used[s->sport - LB_SOURCE_PORT_FIRST] = true;
+	BED_CHECK(!count_clashes(all, PORTS / 8, is_still_used));
 	lenders_pass(all, 1000 * TIMEOUT_S + SETTLE_MS);
 	BED_CHECK(count_clashes(all, PORTS / 4, is_used) > PORTS / 64);
 	lenders_close(all);
@@ -310,8 +318,8 @@ int main(void)
 	test_loan_ends_with_the_daemon_and_returns_with_it();
 	test_rebooted_successor_learns_from_the_third_node(false);
 	test_rebooted_successor_learns_from_the_third_node(true);
-	test_former_holder_spares_its_ports_for_a_timeout(false);
-	test_former_holder_spares_its_ports_for_a_timeout(true);
+	test_former_holder_spares_ports_that_may_be_in_use(false);
+	test_former_holder_spares_ports_that_may_be_in_use(true);
 	test_former_holder_frees_the_ports_of_ended_flows();
 	test_service_with_fewer_directors_needs_all_nodes();
 	test_short_statement_is_refused();
