@@ -223,8 +223,10 @@ class Judge:
     def broken_ages_s(self, event):
         """How old the connections were that the fault broke."""
         cut, recovered = self._cut(event), self._recovery_end(event)
-        return [cut - each.opened for each in self.clients
-                if each.result != "ok" and each.opened <= cut and event.began <= each.ended and each.heard <= recovered]
+        earlier = [other for other in self.outages if other.began < event.began]
+        broken = [each for each in self.clients
+                  if each.result != "ok" and each.opened <= cut and event.began <= each.ended and each.heard <= recovered]
+        return [cut - each.opened for each in broken if not any(self._lost_in(each, other) for other in earlier)]
 
     def gap_s(self, event):
         """For how long after the fault new connections failed or were late. Where servers fail, UDP flows do so anyway."""
