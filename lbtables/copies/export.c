@@ -7,7 +7,7 @@
 enum { REFRESH_TICKS = 56 }; /* a minute */
 _Static_assert(COPIES_REFRESH_UDP_TICKS == LB_TICKS_UNANSWERED - 4, "a UDP flow must go on counting as active");
 
-enum { PAUSE_GROUPS = 1024, BUDGET_UNIT = 1000, NS_PER_MS = 1000000 };
+enum { BUDGET_UNIT = 1000, NS_PER_MS = 1000000 };
 
 static const uint32_t copies_a_second[COPY_URGENCIES] = {[COPY_AT_ONCE] = UINT32_MAX,
 							 [COPY_REFRESH] = 100000,

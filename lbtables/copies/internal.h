@@ -4,6 +4,7 @@
 #include "lbtables/copies/copies.h"
 #include "lbtables/director/entries.h"
 
+enum { PAUSE_GROUPS = 1024 }; /* of a pass over the table, between two calls of copies.pause */
 enum {
 	COPY_OPENED = LB_CONN_ANSWERED | LB_CONN_ESTABLISHED,
 	COPY_STATES = COPY_OPENED | LB_CONN_CLOSING | LB_CONN_ABORTED,

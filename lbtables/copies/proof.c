@@ -134,6 +134,8 @@ void copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, c
 	for (uint32_t index = 0; index < c->entries; index++) {
 		struct entry reply, client;
 
+		if (c->pause && index % (PAUSE_GROUPS * LB_CONN_WAYS) == 0)
+			c->pause(c->context);
 		if (!lb_read_once(&env.tables->tags[index / LB_CONN_WAYS]) || !entry_read(env.tables, index, &reply))
 			continue;
 		if ((reply.conn.word & (LB_CONN_KIND | LB_CONN_UNPROVEN)) != unproven_reply || !lb_conn_is_open(reply.conn.word))
