@@ -94,6 +94,7 @@ class Cluster(Mesh):
                             "lineserver", *bundle.lineserver_command(80, self.lab.ipv6))
         self.replicas = replicas
         self.settle()
+        wait_for(lambda: len(self.manager.engine.tasks(SERVICE)) == replicas, SETTLE_S, "the manager knows that the tasks run")
         self.wait_reachable()
 
     def remove(self):
