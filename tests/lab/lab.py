@@ -52,6 +52,10 @@ WIRE = ("tx off tso off gso off tx-udp-segmentation off tx-udp_tnl-segmentation 
 if tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 15):  # older kernels lack the feature
     WIRE += " tx-tcp-accecn-segmentation off"
 BENCH = "gro on"
+CPUS = os.cpu_count()
+# XDP takes the queue with its CPU's number.
+KERNEL_SENDS_ON_LAST_QUEUE = f"set -e; ethtool -L eth0 tx {CPUS + 1}\n" \
+                             f"grep Cpus_allowed: /proc/self/status | cut -f2 > /sys/class/net/eth0/queues/tx-{CPUS}/xps_cpus"
 KEY = "000102030405060708090a0b0c0d0e0f"
 # What the hosts' uplinks are and who decides there: "xdp", as on a card; "tc", as on a virtual one; "bridge": eth0
 # is a port of br0, which has the address and no native XDP.
@@ -82,13 +86,16 @@ class Lab:
     ipv6             machines and tasks also have an IPv6 address (.ip6, .address6), and mesh() names them
     keep             everything stays after the end, until cleanup.remove(lab.dir)
     names            of the hosts, in place of host1 ...
+    xdp_queues       a host sends XDP's frames through one queue per CPU and the kernel's through another, as a card does.
+                     Otherwise all share a veth's one ring of 256 frames, which overflows while its reader waits for a CPU
     watch_loops      close() fails if a callback of a daemon's event loop took more than 50 ms of CPU time
     """
 
     def __init__(self, hosts=3, clients=1, mtu=1500, client_mtu=1500, routed=False, offloads=False,
-                 keep=False, names=None, watch_loops=True, ipv6=False):
+                 keep=False, names=None, watch_loops=True, ipv6=False, xdp_queues=False):
         self.mtu, self.client_mtu, self.routed, self.ipv6 = mtu, client_mtu, routed, ipv6
         self.offloads, self.keep, self.watch_loops = offloads, keep, watch_loops
+        self.xdp_queues = xdp_queues
         self._owner, self._old_handlers, self._closed = os.getpid(), {}, False
         self.machines, self.uplink_arguments = [], UPLINK_ARGUMENTS
         self.uplink = "br0" if UPLINK == "bridge" else "eth0"
@@ -163,12 +170,16 @@ class Lab:
         bridge, mtu = ("br0", self.mtu) if port is self.switch else ("clients", self.client_mtu)
         features = BENCH if self.offloads else WIRE
         mac = "02:00:" + ":".join(f"{int(byte):02x}" for byte in machine.ip.split("."))
-        port.run(f"set -e; ip link add {machine.name} mtu {mtu} type veth"
-                 f" peer name eth0 mtu {mtu} address {mac} netns /proc/{machine.spaces.pid}/ns/net\n"
+        has_xdp_queues = self.xdp_queues and isinstance(machine, Host)
+        receives, sends = (f"numrxqueues {CPUS + 1}", f"numtxqueues {CPUS + 1}") if has_xdp_queues else ("", "")
+        port.run(f"set -e; ip link add {machine.name} mtu {mtu} {receives} type veth"
+                 f" peer name eth0 mtu {mtu} {sends} address {mac} netns /proc/{machine.spaces.pid}/ns/net\n"
                  f"ip link set {machine.name} master {bridge} up\n"
                  f"ethtool -K {machine.name} {features}", only_net=True)
         machine.run(f"set -e; ethtool -K eth0 {features}; ip link set eth0 up\n"
                     + self._address(machine) + self._ipv6(machine) + self._default_route(machine))
+        if has_xdp_queues:
+            machine.run(KERNEL_SENDS_ON_LAST_QUEUE)
 
     @staticmethod
     def _address(machine):

@@ -11,9 +11,7 @@ from lab.tools import program
 
 METRICS = "127.0.0.1:9323"
 ARGUMENTS = ("--metrics-addr", METRICS)
-SWITCH_BUFFER_FRAMES = 8192
-# A NIC gives XDP_TX queues of its own. A veth has one ring for all, which the copies of a large table would fill.
-LIMIT_QUEUED_BYTES = "sysctl -qw net.ipv4.tcp_limit_output_bytes=16384"
+BUFFER_FRAMES = 8192
 POLL_IN_BATCHES = "set -e; cd /sys/class/net/eth0; echo 2 > napi_defer_hard_irqs; echo 250000 > gro_flush_timeout"
 
 
@@ -40,8 +38,8 @@ class Node:
         if self._polls_in_batches:
             self.host.run(POLL_IN_BATCHES)
         if self._has_rush:  # a veth's ring has 256 frames, and overflows while another node boots on the same CPU
-            self.host.lab.switch.run(f"tc qdisc add dev {self.name} root pfifo limit {SWITCH_BUFFER_FRAMES}")
-            self.host.run(LIMIT_QUEUED_BYTES)
+            self.host.lab.switch.run(f"tc qdisc add dev {self.name} root pfifo limit {BUFFER_FRAMES}")
+            self.host.run(f"tc qdisc add dev eth0 root pfifo limit {BUFFER_FRAMES}")
 
     def stop(self, number):
         self.daemon.kill(number, START_S)

@@ -21,7 +21,7 @@ OBSTACLES = (OSError, RuntimeError, CommandError, subprocess.TimeoutExpired)
 def run(name, plan, play, takeover_s):
     """play(site) makes the history. Prints the timeline and the report. Returns both if the run has failed, else None."""
     layout = layouts.BY_NAME[plan.layout]
-    with Lab(hosts=layout.size, routed=True, ipv6=plan.family != "4", watch_loops=False) as lab:
+    with Lab(hosts=layout.size, routed=True, ipv6=plan.family != "4", watch_loops=False, xdp_queues=plan.rush > 0) as lab:
         site = layout(lab, plan)
         problems = []
         try:
