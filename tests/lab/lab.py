@@ -54,8 +54,9 @@ if tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 15):  # ol
 BENCH = "gro on"
 CPUS = os.cpu_count()
 # XDP takes the queue with its CPU's number.
-KERNEL_SENDS_ON_LAST_QUEUE = f"set -e; ethtool -L eth0 tx {CPUS + 1}\n" \
-                             f"grep Cpus_allowed: /proc/self/status | cut -f2 > /sys/class/net/eth0/queues/tx-{CPUS}/xps_cpus"
+KERNEL_SENDS_ON_LAST_QUEUE = f"""set -e
+ethtool -L eth0 tx {CPUS + 1}
+grep Cpus_allowed: /proc/self/status | cut -f2 > /sys/class/net/eth0/queues/tx-{CPUS}/xps_cpus"""
 KEY = "000102030405060708090a0b0c0d0e0f"
 # What the hosts' uplinks are and who decides there: "xdp", as on a card; "tc", as on a virtual one; "bridge": eth0
 # is a port of br0, which has the address and no native XDP.
