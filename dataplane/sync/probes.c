@@ -15,20 +15,32 @@ enum {
 #define NUMBER   ((uint32_t)LB_PROOF_PROBE_NUMBER)
 #define OPPOSITE ((uint32_t)-LB_PROOF_PROBE_NUMBER)
 
+/* Which flows of a lost origin a pass probes. */
+enum orphans {
+	ORPHANS_NONE,
+	ORPHANS_SILENT,
+	ORPHANS_ALL, /* also those that have had a packet since their first probe */
+};
+
 /*
+ * A server that has data in flight shows numbers which are ahead of its client's, so the client does not answer the keep-alive. The
+ * second pass asks such clients directly, before the server's retransmission would be withheld.
+ *
  * A server's conntrack drops an ACK with wrong numbers, but lets a SYN pass. A TIME-WAIT accepts a SYN whose number is above its
  * own, and so one of two that lie half the range apart. The last two passes meet the end of a TIME-WAIT, and of a firewall's memory
  * of one.
  */
 static const struct pass {
 	uint32_t begins_ms;
-	uint8_t unproven_flags;
+	enum lb_speaker unproven_end;
+	uint8_t unproven_flags; /* these two are for a server */
 	uint32_t sequence;
-	bool repeats_orphans; /* also those that have had a packet since their first probe */
+	enum orphans orphans;
 } passes[] = {
-    {0, LB_TCP_ACK, NUMBER, false},      {1000, LB_TCP_ACK, OPPOSITE, true}, {4000, LB_TCP_SYN, NUMBER, false},
-    {10000, LB_TCP_SYN, OPPOSITE, true}, {20000, LB_TCP_SYN, NUMBER, false}, {70000, LB_TCP_ACK, OPPOSITE, true},
-    {130000, LB_TCP_SYN, NUMBER, false},
+    {0, LB_SPEAKER_SERVER, LB_TCP_ACK, NUMBER, ORPHANS_SILENT},    {20, LB_SPEAKER_CLIENT, 0, 0, ORPHANS_NONE},
+    {1000, LB_SPEAKER_SERVER, LB_TCP_ACK, OPPOSITE, ORPHANS_ALL},  {4000, LB_SPEAKER_SERVER, LB_TCP_SYN, NUMBER, ORPHANS_SILENT},
+    {10000, LB_SPEAKER_SERVER, LB_TCP_SYN, OPPOSITE, ORPHANS_ALL}, {20000, LB_SPEAKER_SERVER, LB_TCP_SYN, NUMBER, ORPHANS_SILENT},
+    {70000, LB_SPEAKER_SERVER, LB_TCP_ACK, OPPOSITE, ORPHANS_ALL}, {130000, LB_SPEAKER_SERVER, LB_TCP_SYN, NUMBER, ORPHANS_SILENT},
 };
 enum { PASSES = sizeof(passes) / sizeof(passes[0]) };
 
@@ -73,7 +85,10 @@ static bool probe_unproven(struct sync_probes *probes, const struct copies *c, c
 	client = entry_opposite(&reply);
 	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
 		return false;
-	probe_server(probes, c, &client, passes[probes->pass].unproven_flags);
+	if (passes[probes->pass].unproven_end == LB_SPEAKER_CLIENT)
+		probe_client(probes, c, &client);
+	else
+		probe_server(probes, c, &client, passes[probes->pass].unproven_flags);
 	return true;
 }
 
@@ -90,7 +105,7 @@ static void note_orphan(struct sync_probes *probes, const struct copies *c, uint
 
 static bool is_due_again(const struct sync_probes *probes, uint32_t index)
 {
-	if (!passes[probes->pass].repeats_orphans)
+	if (passes[probes->pass].orphans != ORPHANS_ALL)
 		return false;
 	return index < probes->orphan_room && (probes->orphans[index / 64] >> index % 64 & 1);
 }
@@ -127,6 +142,7 @@ static bool send_slice(struct sync_probes *probes, const struct copies *c, const
 {
 	const struct lb_director_tables *t = &c->tables->director;
 	const uint32_t end = probes->next + ENTRIES_A_SLICE;
+	const bool probes_orphans = lost_origins && passes[probes->pass].orphans != ORPHANS_NONE;
 
 	for (uint32_t sent = 0; probes->next < c->entries && probes->next < end && sent < PROBES_A_SLICE; probes->next++) {
 		const uint32_t index = probes->next;
@@ -137,7 +153,7 @@ static bool send_slice(struct sync_probes *probes, const struct copies *c, const
 		if (word & LB_CONN_REPLY)
 			sent += (word & LB_CONN_UNPROVEN) && probe_unproven(probes, c, sources, index);
 		else
-			sent += lost_origins && probe_orphan(probes, c, lost_origins, index);
+			sent += probes_orphans && probe_orphan(probes, c, lost_origins, index);
 	}
 	return probes->next >= c->entries;
 }

@@ -7,7 +7,7 @@
  * The data plane does the rest.
  *
  *   the flow                                  is probed at   until
- *   is unproven, and the node has its source  its server     it is proven (lbtables/director/lb_proof.h)
+ *   is unproven, and the node has its source  its server     it is proven (lbtables/director/lb_proof.h); once also at its client
  *   is nat, and its origin is lost            its server     any packet passes, and then in every other pass
  *   is one-way, and its origin is lost        its client     the same
  *

@@ -6,6 +6,8 @@ new connections, and tests/unit/lbtables/director/proof_history_test.c the rando
 """
 import contextlib
 import json
+import socket
+import struct
 import time
 import unittest
 
@@ -13,7 +15,7 @@ from dpdk_test import needs_dpdk
 from failing_servers_test import ClusterExample
 from failover import VIP, Balancers, Ecmp
 from premises import WAIT_S
-from support import connect, wait_for
+from support import connect, reasons, wait_for
 from lab import switch
 from lab.machine import twin
 from lab.members import START_S
@@ -22,6 +24,12 @@ EACH = 10
 CLEAN_S = 30
 RETURN_S = 3.5  # a client that uses its port again any sooner gets its former source port, which fits the copy
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
+SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
+FULL_SEGMENT = b"x" * 1428
+
+
+def segments_sent(end):
+    return SEGMENTS_OUT.unpack(end.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, SEGMENTS_OUT.size))[0]
 
 
 class Takeover(ClusterExample):
@@ -30,6 +38,11 @@ class Takeover(ClusterExample):
     def setUp(self):
         self.two.programs.stop()
         self.one.programs.stop()
+
+    def serve_by_one_listener(self):
+        place = (self.listen(self.one, 80), self.address, self.port)
+        self.node.reload({"services": [self.mesh["services"][0] | {"backends": self.mesh["services"][0]["backends"][:1]}]}, WAIT_S)
+        return place
 
     def open(self, listener, address, port, client_port=None):
         """Returns the client's socket and the server's."""
@@ -91,8 +104,7 @@ class TakeoverTest(Takeover, unittest.TestCase):
             self.assertRaises(ConnectionResetError, end.recv, 100)
 
     def test_takeover_keeps_the_living_and_ends_the_rest(self):
-        place = (self.listen(self.one, 80), self.address, self.port)
-        self.node.reload({"services": [self.mesh["services"][0] | {"backends": self.mesh["services"][0]["backends"][:1]}]}, WAIT_S)
+        place = self.serve_by_one_listener()
         holder = self.ready_holder()
         living, closed, former = ([self.open(*place) for _ in range(count)] for count in (2 * EACH, EACH, 3 * EACH))
         used_ports = [client.getsockname()[1] for client, _ in former]
@@ -111,6 +123,24 @@ class TakeoverTest(Takeover, unittest.TestCase):
             self.assertEqual(client.recv(100), b"news")
         with self.expecting_resets([end for pair in lost for end in pair]):
             self.assert_only_these_live(living)
+
+
+class DownloadTest(Takeover, unittest.TestCase):
+    def test_download_goes_on_with_its_first_retransmission_after_a_takeover(self):
+        """The server's numbers are ahead of the client's, so the client takes a keep-alive with them for an ordinary ACK."""
+        place = self.serve_by_one_listener()
+        holder = self.ready_holder()
+        pairs = [self.open(*place) for _ in range(EACH)]
+        with switch.dropping(self.lab, switch.between(self.one.name, None, switch.LARGE)):
+            with self.power_cut(holder, pairs):
+                before = {client: segments_sent(client) for client, _ in pairs}
+                for _, server in pairs:
+                    server.sendall(FULL_SEGMENT)
+            successor = self.serving_node()
+            wait_for(lambda: all(segments_sent(client) > sent for client, sent in before.items()), WAIT_S, "each client has shown its numbers")
+        for client, _ in pairs:
+            self.assertEqual(client.recv(len(FULL_SEGMENT), socket.MSG_WAITALL), FULL_SEGMENT)
+        self.assertEqual(reasons(successor).get("payload_withheld", 0), 0)
 
 
 class OtherForwardingTest(Takeover, unittest.TestCase):
@@ -157,6 +187,10 @@ class EcmpTest(Balancers, unittest.TestCase):
 
 
 class TakeoverTcIpv6Test(TakeoverTest):
+    mode, family = "tc", staticmethod(twin)
+
+
+class DownloadTcIpv6Test(DownloadTest):
     mode, family = "tc", staticmethod(twin)
 
 
