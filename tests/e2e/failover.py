@@ -193,6 +193,7 @@ class Pair(Balancers):
         wait_for(lambda: not flows(holder), WAIT_S, "the holder's flows have expired")
         for given, stale in zip(sources_seen(3000), copied):
             self.assertTrue(given & stale)
+        wait_for(lambda: not flows(holder), WAIT_S, "the holder's flows have expired")  # the next scene's timeout would keep them
 
     def test_standby_reaches_the_service_itself(self):
         for host in self.holder():
