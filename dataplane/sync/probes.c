@@ -32,15 +32,19 @@ enum orphans {
  */
 static const struct pass {
 	uint32_t begins_ms;
-	enum lb_speaker unproven_end;
-	uint8_t unproven_flags; /* these two are for a server */
+	bool asks_clients; /* of unproven flows, and not their servers */
+	uint8_t unproven_flags;
 	uint32_t sequence;
 	enum orphans orphans;
 } passes[] = {
-    {0, LB_SPEAKER_SERVER, LB_TCP_ACK, NUMBER, ORPHANS_SILENT},    {20, LB_SPEAKER_CLIENT, 0, 0, ORPHANS_NONE},
-    {1000, LB_SPEAKER_SERVER, LB_TCP_ACK, OPPOSITE, ORPHANS_ALL},  {4000, LB_SPEAKER_SERVER, LB_TCP_SYN, NUMBER, ORPHANS_SILENT},
-    {10000, LB_SPEAKER_SERVER, LB_TCP_SYN, OPPOSITE, ORPHANS_ALL}, {20000, LB_SPEAKER_SERVER, LB_TCP_SYN, NUMBER, ORPHANS_SILENT},
-    {70000, LB_SPEAKER_SERVER, LB_TCP_ACK, OPPOSITE, ORPHANS_ALL}, {130000, LB_SPEAKER_SERVER, LB_TCP_SYN, NUMBER, ORPHANS_SILENT},
+    {.begins_ms = 0, .unproven_flags = LB_TCP_ACK, .sequence = NUMBER, .orphans = ORPHANS_SILENT},
+    {.begins_ms = 20, .asks_clients = true, .orphans = ORPHANS_NONE},
+    {.begins_ms = 1000, .unproven_flags = LB_TCP_ACK, .sequence = OPPOSITE, .orphans = ORPHANS_ALL},
+    {.begins_ms = 4000, .unproven_flags = LB_TCP_SYN, .sequence = NUMBER, .orphans = ORPHANS_SILENT},
+    {.begins_ms = 10000, .unproven_flags = LB_TCP_SYN, .sequence = OPPOSITE, .orphans = ORPHANS_ALL},
+    {.begins_ms = 20000, .unproven_flags = LB_TCP_SYN, .sequence = NUMBER, .orphans = ORPHANS_SILENT},
+    {.begins_ms = 70000, .unproven_flags = LB_TCP_ACK, .sequence = OPPOSITE, .orphans = ORPHANS_ALL},
+    {.begins_ms = 130000, .unproven_flags = LB_TCP_SYN, .sequence = NUMBER, .orphans = ORPHANS_SILENT},
 };
 enum { PASSES = sizeof(passes) / sizeof(passes[0]) };
 
@@ -85,7 +89,7 @@ static bool probe_unproven(struct sync_probes *probes, const struct copies *c, c
 	client = entry_opposite(&reply);
 	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
 		return false;
-	if (passes[probes->pass].unproven_end == LB_SPEAKER_CLIENT)
+	if (passes[probes->pass].asks_clients)
 		probe_client(probes, c, &client);
 	else
 		probe_server(probes, c, &client, passes[probes->pass].unproven_flags);
