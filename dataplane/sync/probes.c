@@ -80,6 +80,15 @@ static void probe_client(struct sync_probes *probes, const struct copies *c, con
 	(void)inject_send_by(&probes->sockets, &packet);
 }
 
+static bool has_server_spoken(const struct copies *c, const struct entry *client)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	struct entry key = {0}, said;
+
+	lb_said_key(&client->conn, LB_SPEAKER_SERVER, &key.conn);
+	return entry_find(&env, key, &said);
+}
+
 static bool probe_unproven(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources, uint32_t index)
 {
 	struct entry reply, client;
@@ -89,10 +98,14 @@ static bool probe_unproven(struct sync_probes *probes, const struct copies *c, c
 	client = entry_opposite(&reply);
 	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
 		return false;
-	if (passes[probes->pass].asks_clients)
-		probe_client(probes, c, &client);
-	else
+	if (!passes[probes->pass].asks_clients) {
 		probe_server(probes, c, &client, passes[probes->pass].unproven_flags);
+		return true;
+	}
+	/* A client that has gone would end the flow by a reset which the server ignores, and no probe would tell the server. */
+	if (!has_server_spoken(c, &client))
+		return false;
+	probe_client(probes, c, &client);
 	return true;
 }
 

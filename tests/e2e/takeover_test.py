@@ -26,6 +26,10 @@ RETURN_S = 3.5  # a client that uses its port again any sooner gets its former s
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
 FULL_SEGMENT = b"x" * 1428
+DROP_INVALID = """table inet firewall {
+    chain input { type filter hook input priority 0; meta l4proto tcp ct state invalid drop; }
+}
+"""
 
 
 def segments_sent(end):
@@ -141,6 +145,23 @@ class DownloadTest(Takeover, unittest.TestCase):
         for client, _ in pairs:
             self.assertEqual(client.recv(len(FULL_SEGMENT), socket.MSG_WAITALL), FULL_SEGMENT)
         self.assertEqual(reasons(successor).get("payload_withheld", 0), 0)
+
+
+class FirewallTest(Takeover, unittest.TestCase):
+    def test_server_behind_a_firewall_learns_that_its_clients_have_gone(self):
+        """The firewall drops the probes that are ACKs, and the server accepts only a reset with its own numbers."""
+        self.one.run(["nft", "-f", "-"], input=DROP_INVALID)
+        place = self.serve_by_one_listener()
+        holder = self.ready_holder()
+        pairs = [self.open(*place) for _ in range(2 * EACH)]
+        with self.power_cut(holder, pairs):
+            pass
+        for client, _ in pairs:
+            client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            client.close()
+        for _, server in pairs:
+            server.settimeout(CLEAN_S)
+            self.assertRaises(ConnectionResetError, server.recv, 100)
 
 
 class OtherForwardingTest(Takeover, unittest.TestCase):
