@@ -6,13 +6,12 @@
  * such a flow before its timeout. A probe has wrong numbers, so an end answers with its own, or by a reset if it has no connection.
  * The data plane does the rest.
  *
- *   the flow                                  is probed at   until
- *   is unproven, and the node has its source  its server     it is proven (lbtables/director/lb_proof.h); once also at its client
- *   is nat, and its origin is lost            its server     any packet passes, and then in every other pass
- *   is one-way, and its origin is lost        its client     the same
+ * Each round probes the open flows that are in doubt:
+ *   - those that are unproven (lbtables/director/lb_proof.h), if the node has their source. The answers prove them;
+ *   - orphans, which are the flows of nat and the one-way flows whose origin is lost.
  *
- * The first also saves a server's next data from being withheld. The others go on because a TIME-WAIT answers as a connection does.
- * The other end's reset ends that TIME-WAIT, but may not pass the node.
+ * The first round sends the server an ACK, which settles most flows. It does not pass a server's conntrack, and the client ignores
+ * the answer of a server that has data in flight. So the later rounds probe both ends, by SYNs. A one-way flow has only its client.
  */
 #include "dataplane/machine/inject.h"
 #include "dataplane/sync/sources.h"
@@ -20,9 +19,10 @@
 /* Zeros at first. */
 struct sync_probes {
 	uint64_t began_ms; /* 0: none is due */
-	uint64_t slice_ms;
-	uint32_t pass, next; /* over the flow table */
-	uint64_t *orphans;   /* a bit for each entry that was probed for its lost origin, until the last pass */
+	uint64_t next_burst_ms;
+	uint32_t burst;       /* the probes since the last pause */
+	uint32_t round, next; /* over the flow table */
+	uint64_t *orphans;    /* a bit for each entry that was probed as one, until the last round */
 	uint32_t orphan_room;
 	struct inject_sockets sockets;
 };

@@ -38,10 +38,13 @@ def segments_sent(end):
 
 class Takeover(ClusterExample):
     keys = {"check": {"type": "none"}}
+    has_firewall = False  # at the server; it drops the probes that are ACKs
 
     def setUp(self):
         self.two.programs.stop()
         self.one.programs.stop()
+        if self.has_firewall:
+            self.one.run(["nft", "-f", "-"], input=DROP_INVALID)
 
     def serve_by_one_listener(self):
         place = (self.listen(self.one, 80), self.address, self.port)
@@ -148,9 +151,10 @@ class DownloadTest(Takeover, unittest.TestCase):
 
 
 class FirewallTest(Takeover, unittest.TestCase):
+    has_firewall = True
+
     def test_server_behind_a_firewall_learns_that_its_clients_have_gone(self):
-        """The firewall drops the probes that are ACKs, and the server accepts only a reset with its own numbers."""
-        self.one.run(["nft", "-f", "-"], input=DROP_INVALID)
+        """A client's answer to a probe ends the flow, but the server accepts only a reset with its own numbers."""
         place = self.serve_by_one_listener()
         holder = self.ready_holder()
         pairs = [self.open(*place) for _ in range(2 * EACH)]
@@ -211,8 +215,12 @@ class TakeoverTcIpv6Test(TakeoverTest):
     mode, family = "tc", staticmethod(twin)
 
 
-class DownloadTcIpv6Test(DownloadTest):
-    mode, family = "tc", staticmethod(twin)
+class DownloadTcIpv6FirewallTest(DownloadTest):
+    mode, family, has_firewall = "tc", staticmethod(twin), True
+
+
+class OtherForwardingFirewallTest(OtherForwardingTest):
+    has_firewall = True
 
 
 @needs_dpdk
