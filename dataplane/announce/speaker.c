@@ -80,8 +80,8 @@ static bool follow_handover(struct speaker_family *f)
 	return awaits_last_copies || sync_board_is_handing_over(f->shares.board);
 }
 
-/* The routes must follow at once, because a server on this node sends its replies by them. */
-static void tell_driver(const struct speaker *s, struct speaker_family *f)
+/* The routes must follow at once, because a server on this node sends its replies by them. So must the probes. */
+static void tell_of_moves(const struct speaker *s, struct speaker_family *f)
 {
 	const struct lb_announce *table = f->election.table;
 	uint64_t held[LB_ANNOUNCED_MAX / 64] = {0};
@@ -89,8 +89,10 @@ static void tell_driver(const struct speaker *s, struct speaker_family *f)
 	for (uint32_t i = 0; i < table->count; i++)
 		if (lb_read_once32(&table->entries[i].term))
 			held[i / 64] |= 1ULL << i % 64;
-	if (memcmp(held, f->held, sizeof(held)) != 0)
-		eventfd_write(s->to_driver, 1);
+	if (memcmp(held, f->held, sizeof(held)) == 0)
+		return;
+	sync_board_note_move(f->shares.board);
+	eventfd_write(s->to_driver, 1);
 	memcpy(f->held, held, sizeof(held));
 }
 
@@ -138,7 +140,7 @@ static void tick_together(struct speaker *s, struct speaker_family *const famili
 		survey_end(&first->survey);
 	for (int i = 0; i < count; i++) {
 		election_note_sent(&families[i]->election, dp_now_ms());
-		tell_driver(s, families[i]);
+		tell_of_moves(s, families[i]);
 	}
 }
 

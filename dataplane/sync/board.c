@@ -72,3 +72,23 @@ bool sync_board_is_handing_over(struct sync_board *board)
 	pthread_mutex_unlock(&board->lock);
 	return is_handing_over;
 }
+
+void sync_board_note_move(struct sync_board *board)
+{
+	pthread_mutex_lock(&board->lock);
+	board->has_move = true;
+	if (board->waker)
+		eventfd_write(*board->waker, 1);
+	pthread_mutex_unlock(&board->lock);
+}
+
+bool sync_board_take_move(struct sync_board *board)
+{
+	bool has_move;
+
+	pthread_mutex_lock(&board->lock);
+	has_move = board->has_move;
+	board->has_move = false;
+	pthread_mutex_unlock(&board->lock);
+	return has_move;
+}

@@ -20,6 +20,7 @@ struct sync_board {
 	struct standing_peers peers;
 	struct sync_fitness own;
 	uint64_t handover_ends_ms;
+	bool has_move;    /* the node has gained or lost an address, and the thread that copies has not looked yet */
 	const int *waker; /* an eventfd of the thread that copies; NULL: there is none */
 };
 
@@ -32,4 +33,7 @@ void sync_board_set_waker(struct sync_board *board, const int *waker);
 /* Until that time a successor may be waiting for this node's next scan. An earlier time than the board's changes nothing. */
 void sync_board_hand_over(struct sync_board *board, uint64_t ends_ms);
 bool sync_board_is_handing_over(struct sync_board *board);
+void sync_board_note_move(struct sync_board *board);
+/* Has one been noted since the last call? */
+bool sync_board_take_move(struct sync_board *board);
 #endif

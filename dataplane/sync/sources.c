@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "dataplane/announce/pinned.h"
+#include "dataplane/clock.h"
 
 static bool has_udp(const struct dp_service *s)
 {
@@ -153,7 +154,7 @@ int sync_sources_look(const struct sync_sources *sources, const char *pin_dir, s
 	struct machine m = {.pin_dir = pin_dir};
 	int result = 0;
 
-	*holdings = (struct sync_holdings){0};
+	*holdings = (struct sync_holdings){.looked_ns = dp_clock_ns(CLOCK_MONOTONIC)};
 	for (uint32_t i = 0; i < sources->count && result >= 0; i++) {
 		const struct ip_address source = sources->at[i].address;
 

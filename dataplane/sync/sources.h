@@ -25,6 +25,7 @@ struct sync_sources {
 };
 
 struct sync_holdings {
+	uint64_t looked_ns;
 	struct loan_facts facts[2]; /* for IPv4 and IPv6 */
 	uint64_t held[SYNC_SOURCES_MAX / 64];
 };

@@ -58,15 +58,16 @@ uint64_t sync_succession_work(struct sync_peers *all)
 	const uint64_t lost_origins = all->status.awaits_flows ? 0 : find_lost_origins(all);
 	const uint32_t joined_peers = find_joined_peers(all);
 	const bool has_new_source = s->moves & 1U << SOURCE_HERE;
+	bool has_asked = false;
 
 	if ((s->moves & 1U << SOURCE_ELSEWHERE) || exchanges_proofs != all->copies.exchanges_proofs) {
 		all->copies.exchanges_proofs = exchanges_proofs;
 		copies_review_proofs(&all->copies, is_elsewhere, &s->sources);
 	}
 	if (has_new_source || (joined_peers & ~s->joined_peers))
-		copies_ask_for_proofs(&all->copies, gets_replies, &s->sources);
+		has_asked = copies_ask_for_proofs(&all->copies, gets_replies, &s->sources);
 	if (has_new_source || (lost_origins & ~s->lost_origins))
-		sync_probes_begin(&s->probes, dp_now_ms() + PROBES_WAIT_MS);
+		sync_probes_begin(&s->probes, dp_now_ms() + (has_asked ? PROBES_WAIT_MS : 0));
 	s->moves = 0;
 	s->joined_peers = joined_peers;
 	s->lost_origins = lost_origins;

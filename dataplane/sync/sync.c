@@ -29,6 +29,7 @@ struct sync {
 	int map_error; /* the thread rests meanwhile */
 	bool has_news;
 	uint64_t ends_ms;
+	uint64_t looked_ns; /* at the sources */
 	uint64_t added[LB_SERVERS_MAX / 64];
 	/* The first guards the fields above. A thread takes the second before it, so that neither starves the other. */
 	pthread_mutex_t lock, turn;
@@ -102,16 +103,25 @@ static bool take_holdings(struct sync *s, const struct sync_holdings *holdings)
 {
 	struct sync_succession *succession = &s->peers.succession;
 
+	if (holdings->looked_ns < s->looked_ns) /* the other thread has looked meanwhile */
+		return false;
+	s->looked_ns = holdings->looked_ns;
 	succession->moves |= sync_sources_take(&succession->sources, holdings);
 	return sync_lending_set_facts(&s->peers, holdings->facts) || succession->moves;
 }
 
-/* The driver may be loading programs for seconds, and a gap in the facts can stop the loans for a whole UDP timeout. */
+/*
+ * The driver may be loading programs for seconds, and a gap in the facts can stop the loans for a whole UDP timeout. At a takeover
+ * even its milliseconds count, because the data plane withholds each retransmission that comes before the probes.
+ */
 static void look_in_drivers_place(struct sync *s)
 {
+	const bool has_move = sync_board_take_move(s->peers.board);
 	struct sync_holdings holdings;
 
-	if (!s->peers.lending.facts_ms || dp_now_ms() < s->peers.lending.facts_ms + LOOK_MS)
+	if (!s->peers.lending.facts_ms)
+		return;
+	if (!has_move && dp_now_ms() < s->peers.lending.facts_ms + LOOK_MS)
 		return;
 	if (!sync_sources_look(&s->peers.succession.sources, s->pin_dir, &holdings))
 		take_holdings(s, &holdings);

@@ -126,6 +126,6 @@ typedef bool copies_source_test(const void *context, uint32_t source_be);
  * It makes such flows unproven (lb_proof.h), and proves those whose proof might never come.
  */
 void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, const void *context);
-/* Behind ECMP: asks all peers for the clients' numbers of the unproven flows whose replies come here, or soon will. */
-void copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context);
+/* Behind ECMP: asks all peers for the clients' numbers of the unproven flows whose replies come here, or soon will. False: none. */
+bool copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context);
 #endif

@@ -126,10 +126,11 @@ void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, co
 }
 
 /* A copy that is sent with the keep-alive comes too late for the client's answer, and Linux answers only one in 500 ms. */
-void copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context)
+bool copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context)
 {
 	const uint64_t unproven_reply = LB_CONN_LIVE | LB_CONN_REPLY | LB_CONN_UNPROVEN;
 	struct lb_env env = {.tables = &c->tables->director};
+	bool has_asked = false;
 
 	for (uint32_t index = 0; index < c->entries; index++) {
 		struct entry reply, client;
@@ -144,6 +145,7 @@ void copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, c
 		if (moves_by_arp(c, client.conn.word) || !gets_replies(context, (uint32_t)client.conn.to_addrs))
 			continue;
 		if (entry_find(&env, client, &client))
-			proof_send(c, &client, COPY_PROOF_WANTED);
+			has_asked |= proof_send(c, &client, COPY_PROOF_WANTED);
 	}
+	return has_asked;
 }
