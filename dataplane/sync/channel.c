@@ -13,7 +13,7 @@
 #define MAGIC "fairlead"
 
 enum { VERSION = 1, CODE_SIZE = sizeof(uint64_t), ROOM_KEPT = 1 << 20, PROBE_MS = 1000, AHEAD_STEP = 256 << 10 };
-enum { CONNECT_MS = 1500, SILENCE_MS = 5000 };
+enum { CONNECT_MS = 1500 };
 
 static void fail(struct channel *c, int error)
 {
@@ -75,7 +75,7 @@ void channel_close(struct channel **c)
 
 bool channel_has_failed(const struct channel *c, uint64_t now_ms)
 {
-	const uint64_t timeout_ms = c->sent ? SILENCE_MS : CONNECT_MS;
+	const uint64_t timeout_ms = c->sent ? CHANNEL_SILENCE_MS : CONNECT_MS;
 
 	if (c->error)
 		return true;

@@ -4,7 +4,7 @@
 /* Authenticated frames on a stream socket (README.md). Nothing blocks. */
 #include "lbtables/copies/copies.h"
 
-enum { FRAME_COPIES_MAX = 512, CHANNEL_QUEUE_MAX = 32 << 20 };
+enum { FRAME_COPIES_MAX = 512, CHANNEL_QUEUE_MAX = 32 << 20, CHANNEL_SILENCE_MS = 5000 };
 
 enum frame_type {
 	FRAME_PROOF, /* the first in each direction; value: copy_notes.id */

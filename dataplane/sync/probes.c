@@ -10,17 +10,26 @@
 enum {
 	BURST_PROBES = 100,
 	BURST_MS = 2,
+	ANSWER_MS = 5,           /* after a pass, for the servers' answers */
+	DEFERRED_MS = 60000,     /* a server may defer its accept for so long */
 	SLICE_ENTRIES = 1 << 16, /* the thread has its copies to send, too */
 };
 
-/* The last two meet the end of a TIME-WAIT, and of a firewall's memory of one. */
-static const uint32_t round_begins_s[] = {0, 0, 1, 8, 64, 128};
-enum { ROUNDS = sizeof(round_begins_s) / sizeof(round_begins_s[0]) };
+/* A TIME-WAIT answers as a connection does. The last two rounds meet its end, and that of a firewall's memory of one. */
+static const uint32_t round_begins_ms[] = {0, 8000, 16000, 64000, 128000};
+enum { ROUNDS = sizeof(round_begins_ms) / sizeof(round_begins_ms[0]) };
 
 void sync_probes_begin(struct sync_probes *probes, uint64_t at_ms)
 {
-	probes->began_ms = at_ms;
+	probes->began_ms = MAX(probes->began_ms, at_ms);
 	probes->round = probes->next = 0;
+	probes->asks_clients = false;
+}
+
+static void send_probe(struct sync_probes *probes, const struct inject_packet *packet)
+{
+	(void)inject_send_by(&probes->sockets, packet);
+	probes->burst++;
 }
 
 /* A TIME-WAIT accepts a SYN whose number is above its own, and so one of two that lie half the range apart. */
@@ -34,7 +43,7 @@ static void probe_server(struct sync_probes *probes, const struct copies *c, con
 				       .tcp_flags = tcp_flags,
 				       .sequence = (uint32_t)(probes->round % 2 ? -LB_PROOF_PROBE_NUMBER : LB_PROOF_PROBE_NUMBER)};
 
-	(void)inject_send_by(&probes->sockets, &packet);
+	send_probe(probes, &packet);
 }
 
 /* A client's NAT router would answer an ACK by a reset of its own. */
@@ -47,76 +56,89 @@ static void probe_client(struct sync_probes *probes, const struct copies *c, con
 					     .to_port = ntohs((uint16_t)client->conn.ports),
 					     .tcp_flags = LB_TCP_SYN | LB_TCP_ACK};
 
-	(void)inject_send_by(&probes->sockets, &packet);
-}
-
-/* Returns the number of packets. The data plane knows a server's answer to the SYN only on an unproven flow. */
-static uint32_t probe(struct sync_probes *probes, const struct copies *c, const struct entry *client, bool is_unproven)
-{
-	if (client->conn.word & LB_CONN_ONE_WAY) {
-		probe_client(probes, c, client);
-		return 1;
-	}
-	if (probes->round == 0) {
-		probe_server(probes, c, client, LB_TCP_ACK);
-		return 1;
-	}
-	probe_server(probes, c, client, is_unproven ? LB_TCP_SYN : LB_TCP_ACK);
-	probe_client(probes, c, client);
-	return 2;
-}
-
-/* index: of a reply's entry. */
-static uint32_t probe_unproven(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources,
-			       uint32_t index)
-{
-	struct entry reply, client;
-
-	if (!entry_read(&c->tables->director, index, &reply))
-		return 0;
-	client = entry_opposite(&reply);
-	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
-		return 0;
-	return probe(probes, c, &client, true);
+	send_probe(probes, &packet);
 }
 
 /* After a growth the bits name other flows, which a probe does not harm. */
-static void note_orphan(struct sync_probes *probes, const struct copies *c, uint32_t index)
+static void note_inherited(struct sync_probes *probes, const struct copies *c, uint32_t index)
 {
-	if (!probes->orphans) {
-		probes->orphans = calloc(c->entries / 64 + 1, sizeof(*probes->orphans));
-		probes->orphan_room = probes->orphans ? c->entries : 0;
+	if (!probes->inherited) {
+		probes->inherited = calloc(c->entries / 64 + 1, sizeof(*probes->inherited));
+		probes->inherited_room = probes->inherited ? c->entries : 0;
 	}
-	if (index < probes->orphan_room)
-		probes->orphans[index / 64] |= 1ULL << index % 64;
+	if (index < probes->inherited_room)
+		probes->inherited[index / 64] |= 1ULL << index % 64;
 }
 
-static bool is_noted_orphan(const struct sync_probes *probes, uint32_t index)
+static bool is_noted(const struct sync_probes *probes, uint32_t index)
 {
-	return index < probes->orphan_room && (probes->orphans[index / 64] >> index % 64 & 1);
+	return index < probes->inherited_room && (probes->inherited[index / 64] >> index % 64 & 1);
 }
 
-static void forget_orphans(struct sync_probes *probes)
+static void forget_inherited(struct sync_probes *probes)
 {
-	free(probes->orphans);
-	probes->orphans = NULL;
-	probes->orphan_room = 0;
+	free(probes->inherited);
+	probes->inherited = NULL;
+	probes->inherited_room = 0;
 }
 
-/* index: of a client's entry. An answer makes the flow the node's own, though it may come from a TIME-WAIT. */
-static uint32_t probe_orphan(struct sync_probes *probes, const struct copies *c, uint64_t lost_origins, uint32_t index)
+/* A fullnat flow, by its reply's entry. It stays noted, because the last segments of a close may have proved it. */
+static void probe_by_source(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources, uint32_t index,
+			    bool is_unproven)
 {
+	const bool cleans = probes->round > 0;
+	struct entry reply, client;
+
+	if (!is_unproven && !(cleans && probes->asks_clients && is_noted(probes, index)))
+		return;
+	if (!entry_read(&c->tables->director, index, &reply))
+		return;
+	client = entry_opposite(&reply);
+	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
+		return;
+	note_inherited(probes, c, index);
+	if (!probes->asks_clients)
+		probe_server(probes, c, &client, cleans ? LB_TCP_SYN : LB_TCP_ACK);
+	else if (cleans || copies_has_server_spoken(c, &client.conn))
+		probe_client(probes, c, &client);
+}
+
+/*
+ * The data plane takes the answer of a server of nat for an ordinary segment. So the probe is an ACK, whose reset ends the flow. A
+ * server resets it before its accept too, and so is asked only once its client has ignored a probe, or much later.
+ */
+static bool may_ask_nat_server(const struct sync_probes *probes, uint32_t index, bool is_origin_lost)
+{
+	return is_noted(probes, index) && (is_origin_lost || round_begins_ms[probes->round] > DEFERRED_MS);
+}
+
+/* Any other flow, by its client's entry. It stays noted, because an answer makes it the node's own. */
+static void probe_by_origin(struct sync_probes *probes, const struct copies *c, uint64_t lost_origins, uint32_t index)
+{
+	const bool is_origin_lost = lost_origins >> copies_origin_at(c, index) & 1;
 	struct lb_env env = {.tables = &c->tables->director};
 	struct entry client;
+	bool is_one_way;
 
-	if (!is_noted_orphan(probes, index) && !(lost_origins >> copies_origin_at(c, index) & 1))
-		return 0;
+	if (!is_origin_lost && !is_noted(probes, index))
+		return;
 	if (!entry_read(env.tables, index, &client) || lb_conn_is_elsewhere(&env, client.conn.word))
-		return 0;
-	if (!(client.conn.word & LB_CONN_ONE_WAY) && lb_conn_hides_client(&client.conn))
-		return 0;
-	note_orphan(probes, c, index);
-	return probe(probes, c, &client, false);
+		return;
+	is_one_way = client.conn.word & LB_CONN_ONE_WAY;
+	if (!is_one_way && lb_conn_hides_client(&client.conn))
+		return;
+	if (probes->asks_clients) {
+		note_inherited(probes, c, index);
+		probe_client(probes, c, &client);
+	} else if (!is_one_way && may_ask_nat_server(probes, index, is_origin_lost)) {
+		probe_server(probes, c, &client, LB_TCP_ACK);
+	}
+}
+
+/* A server's denial has the probe's numbers, so the client does not know of it yet. Its answers will earn it a reset. */
+static bool may_have_an_end(const struct sync_probes *probes, uint32_t index, uint64_t word)
+{
+	return lb_conn_is_open(word) || (probes->asks_clients && (word & LB_CONN_ABORTED) && is_noted(probes, index));
 }
 
 static void send_slice(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources,
@@ -129,13 +151,26 @@ static void send_slice(struct sync_probes *probes, const struct copies *c, const
 		const uint32_t index = probes->next;
 		const uint64_t word = lb_read_once(&t->tags[index / LB_CONN_WAYS]) ? lb_read_once(&t->conns[index].word) : 0;
 
-		if ((word & (LB_CONN_LIVE | LB_CONN_UDP | LB_CONN_BINDING)) != LB_CONN_LIVE || !lb_conn_is_open(word))
+		if ((word & (LB_CONN_LIVE | LB_CONN_UDP | LB_CONN_BINDING)) != LB_CONN_LIVE ||
+		    !may_have_an_end(probes, index, word))
 			continue;
-		if ((word & LB_CONN_REPLY) && (word & LB_CONN_UNPROVEN))
-			probes->burst += probe_unproven(probes, c, sources, index);
-		else if (!(word & LB_CONN_REPLY) && lost_origins)
-			probes->burst += probe_orphan(probes, c, lost_origins, index);
+		if (word & LB_CONN_REPLY)
+			probe_by_source(probes, c, sources, index, word & LB_CONN_UNPROVEN);
+		else if (lost_origins && probes->round > 0)
+			probe_by_origin(probes, c, lost_origins, index);
 	}
+}
+
+static void end_pass(struct sync_probes *probes, uint64_t now_ms)
+{
+	inject_close(&probes->sockets);
+	probes->next = 0;
+	probes->next_burst_ms = now_ms + ANSWER_MS;
+	probes->asks_clients = !probes->asks_clients;
+	if (probes->asks_clients || ++probes->round < ROUNDS)
+		return;
+	probes->began_ms = 0;
+	forget_inherited(probes);
 }
 
 uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources,
@@ -146,7 +181,7 @@ uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, co
 
 	if (!probes->began_ms)
 		return UINT64_MAX;
-	due_ms = MAX(probes->began_ms + round_begins_s[probes->round] * 1000ULL, probes->next_burst_ms);
+	due_ms = MAX(probes->began_ms + round_begins_ms[probes->round], probes->next_burst_ms);
 	if (now_ms < due_ms)
 		return due_ms;
 	send_slice(probes, c, sources, lost_origins);
@@ -156,17 +191,12 @@ uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, co
 	}
 	if (probes->next < c->entries)
 		return MAX(now_ms, probes->next_burst_ms);
-	inject_close(&probes->sockets);
-	probes->next = 0;
-	if (++probes->round == ROUNDS) {
-		probes->began_ms = 0;
-		forget_orphans(probes);
-	}
+	end_pass(probes, now_ms);
 	return now_ms;
 }
 
 void sync_probes_close(struct sync_probes *probes)
 {
-	forget_orphans(probes);
+	forget_inherited(probes);
 	inject_close(&probes->sockets);
 }

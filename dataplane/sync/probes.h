@@ -2,16 +2,15 @@
 #ifndef FL_DATAPLANE_SYNC_PROBES_H
 #define FL_DATAPLANE_SYNC_PROBES_H
 /*
- * Probes the connections that the node has inherited. Their closes may have died with the former holder, and nothing else would end
- * such a flow before its timeout. A probe has wrong numbers, so an end answers with its own, or by a reset if it has no connection.
- * The data plane does the rest.
+ * Probes the connections that the node has inherited: those of fullnat with their source, and the others from a lost origin. A
+ * probe has wrong numbers, so an end answers with its own, or denies the connection. The data plane does the rest
+ * (lbtables/director/lb_proof.h). A round is a pass over the servers, and then one over the clients.
  *
- * Each round probes the open flows that are in doubt:
- *   - those that are unproven (lbtables/director/lb_proof.h), if the node has their source. The answers prove them;
- *   - orphans, which are the flows of nat and the one-way flows whose origin is lost.
+ * The first round proves the flows of fullnat, so that no payload is withheld. It ends none, because a server denies a connection
+ * until it has accepted it. The server gets an ACK, whose answer becomes a keep-alive. A client ignores that while data is in
+ * flight, so it is asked too if its server has answered. Otherwise its answer might fail the server's check of a SYN cookie.
  *
- * The first round sends the server an ACK, which settles most flows. It does not pass a server's conntrack, and the client ignores
- * the answer of a server that has data in flight. So the later rounds probe both ends, by SYNs. A one-way flow has only its client.
+ * The later rounds end the flows whose closes have died with the former holder. A conntrack lets their SYNs pass, but no ACK.
  */
 #include "dataplane/machine/inject.h"
 #include "dataplane/sync/sources.h"
@@ -22,12 +21,13 @@ struct sync_probes {
 	uint64_t next_burst_ms;
 	uint32_t burst;       /* the probes since the last pause */
 	uint32_t round, next; /* over the flow table */
-	uint64_t *orphans;    /* a bit for each entry that was probed as one, until the last round */
-	uint32_t orphan_room;
+	bool asks_clients;
+	uint64_t *inherited; /* a bit for each entry that was probed, until the last round */
+	uint32_t inherited_room;
 	struct inject_sockets sockets;
 };
 
-/* The node has got a source, or lost a peer. */
+/* The node has got a source, or lost a peer. The rounds count from the latest such time. */
 void sync_probes_begin(struct sync_probes *probes, uint64_t at_ms);
 /* Sends a few. lost_origins: a bit for each. Returns when it is due again; UINT64_MAX: never. */
 uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *copies, const struct sync_sources *sources,

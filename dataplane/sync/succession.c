@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/sync/succession.h"
 
+#include <sys/param.h>
+
 #include "dataplane/clock.h"
 #include "dataplane/sync/peers.h"
 
@@ -66,8 +68,10 @@ uint64_t sync_succession_work(struct sync_peers *all)
 	}
 	if (has_new_source || (joined_peers & ~s->joined_peers))
 		has_asked = copies_ask_for_proofs(&all->copies, gets_replies, &s->sources);
-	if (has_new_source || (lost_origins & ~s->lost_origins))
+	if (has_new_source)
 		sync_probes_begin(&s->probes, dp_now_ms() + (has_asked ? PROBES_WAIT_MS : 0));
+	else if (lost_origins & ~s->lost_origins)
+		sync_probes_begin(&s->probes, MAX(dp_now_ms(), CHANNEL_SILENCE_MS) - CHANNEL_SILENCE_MS);
 	s->moves = 0;
 	s->joined_peers = joined_peers;
 	s->lost_origins = lost_origins;

@@ -128,4 +128,6 @@ typedef bool copies_source_test(const void *context, uint32_t source_be);
 void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, const void *context);
 /* Behind ECMP: asks all peers for the clients' numbers of the unproven flows whose replies come here, or soon will. False: none. */
 bool copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context);
+/* Has the server of this unproven flow shown its numbers in the last seconds? */
+bool copies_has_server_spoken(const struct copies *c, const struct lb_conn *client);
 #endif

@@ -24,6 +24,14 @@ static bool find_said(struct lb_env *env, const struct entry *client, enum lb_sp
 	return entry_find(env, key, said);
 }
 
+bool copies_has_server_spoken(const struct copies *c, const struct lb_conn *client)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	struct entry said;
+
+	return find_said(&env, &(struct entry){.conn = *client}, LB_SPEAKER_SERVER, &said);
+}
+
 bool proof_send(struct copies *c, const struct entry *client, enum copy_proof proof)
 {
 	struct lb_env env = {.tables = &c->tables->director};

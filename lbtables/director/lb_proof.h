@@ -114,6 +114,12 @@ lb_inline bool lb_proof_accepts_probe(const struct lb_directed *d)
 	return (n->flags & LB_TCP_SYN) && answers_probe && (d->flow.conn.word & LB_CONN_ESTABLISHED);
 }
 
+/* Does a server reset the daemon's ACK? That ends nothing, because it also does so before it has accepted the connection. */
+lb_inline bool lb_proof_resets_probe(const struct lb_numbers *n)
+{
+	return (n->flags & (LB_TCP_ACK | LB_TCP_RST)) == LB_TCP_RST && n->seq == 0;
+}
+
 /* It keeps the server's numbers, because the client's firewall would drop any others. */
 lb_inline void lb_proof_make_keep_alive(struct lb_segment *s)
 {
@@ -130,6 +136,8 @@ lb_cold int lb_proof_reply(struct lb_env *env, struct lb_directed *d)
 	if (!env || !d)
 		return LB_DIRECT_DROP;
 	n = &d->segment.numbers;
+	if (lb_proof_resets_probe(n))
+		return lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE);
 	if (!lb_proof_has_numbers(n))
 		return n->payload && !(n->flags & LB_TCP_RST) ? lb_direct_drop(d, LB_REASON_DROP_SERVER_STALE) : LB_DIRECT_TRACK;
 	if (!(d->flow.conn.word & LB_CONN_ANSWERED) && !(n->flags & LB_TCP_SYN)) /* for lb_track_collision */

@@ -23,6 +23,7 @@ from lab.members import START_S
 EACH = 10
 CLEAN_S = 30
 RETURN_S = 3.5  # a client that uses its port again any sooner gets its former source port, which fits the copy
+DEFERRED_S = 120
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
 FULL_SEGMENT = b"x" * 1428
@@ -36,11 +37,17 @@ def segments_sent(end):
     return SEGMENTS_OUT.unpack(end.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, SEGMENTS_OUT.size))[0]
 
 
+def abort(end):
+    end.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    end.close()
+
+
 class Takeover(ClusterExample):
     keys = {"check": {"type": "none"}}
     has_firewall = False  # at the server; it drops the probes that are ACKs
 
     def setUp(self):
+        self.faults = []
         self.two.programs.stop()
         self.one.programs.stop()
         if self.has_firewall:
@@ -58,6 +65,24 @@ class Takeover(ClusterExample):
         for end in (client, server):
             end.settimeout(WAIT_S)
         return client, server
+
+    def open_unaccepted(self, address, port):
+        client = self.enterContext(connect(self.client, address, port))
+        client.settimeout(WAIT_S)
+        return client
+
+    def accept_all(self, listener, clients):
+        """Each client has sent its own port. Returns the pairs."""
+        by_port = {client.getsockname()[1]: client for client in clients}
+        servers = [self.enterContext(listener.accept()[0]) for _ in clients]
+        for server in servers:
+            server.settimeout(WAIT_S)
+        return [(by_port[int(server.recv(100))], server) for server in servers]
+
+    @staticmethod
+    def send_ports(clients):
+        for client in clients:
+            client.sendall(b"%d" % client.getsockname()[1])
 
     def close(self, pairs):
         for first, second in pairs:
@@ -85,11 +110,13 @@ class Takeover(ClusterExample):
             Balancers.cut_power(holder)
             self.struck = time.monotonic()
 
-    def assert_only_these_live(self, living):
+    def wait_until_only_these_live(self, living):
         successor = self.serving_node()
         wait_for(lambda: self.active(successor) == len(living), self.struck + CLEAN_S - time.monotonic(), "the closed connections are gone")
         print(f"{self.id()}: the closed connections were gone {time.monotonic() - self.struck:.1f} s after the power")
-        for client, server in living:
+
+    def assert_talking(self, pairs):
+        for client, server in pairs:
             client.sendall(b"ping")
             self.assertEqual(server.recv(100), b"ping")
             server.sendall(b"pong")
@@ -129,7 +156,62 @@ class TakeoverTest(Takeover, unittest.TestCase):
         for client, server in living[:EACH]:
             self.assertEqual(client.recv(100), b"news")
         with self.expecting_resets([end for pair in lost for end in pair]):
-            self.assert_only_these_live(living)
+            self.wait_until_only_these_live(living)
+            self.assert_talking(living)
+
+
+class UnfinishedTest(Takeover, unittest.TestCase):
+    def test_takeover_keeps_the_unaccepted_and_ends_those_that_lacked_their_last_ack(self):
+        """The server resets a probe's ACK on a connection that it has not accepted. One in LAST-ACK answers as if it lived."""
+        listener, *frontend = place = self.serve_by_one_listener()
+        holder = self.ready_holder()
+        closing = [self.open(*place) for _ in range(EACH)]
+        listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, DEFERRED_S)
+        deferred = [self.open_unaccepted(*frontend) for _ in range(EACH)]
+        with contextlib.ExitStack() as until_the_cut, self.power_cut(holder, closing + deferred):
+            for client, server in closing:
+                client.shutdown(socket.SHUT_WR)
+                self.assertEqual(server.recv(1), b"")
+            until_the_cut.enter_context(switch.dropping(self.lab, switch.between(holder.name, self.one.name, switch.port("tcp", 80))))
+            for client, server in closing:
+                server.close()
+                self.assertEqual(client.recv(1), b"")
+            wait_for(lambda: "backoff:2" in self.one.output("ss -Htni state last-ack"), WAIT_S, "the server's next FIN is after the probes")
+        self.wait_until_only_these_live(deferred)
+        self.send_ports(deferred)
+        self.assert_talking(self.accept_all(listener, deferred))
+        self.assertEqual(self.active(self.serving_node()), len(deferred))
+
+
+class CookieTest(Takeover, unittest.TestCase):
+    has_firewall = True
+
+    def test_takeover_keeps_a_connection_of_which_the_server_has_no_state_yet(self):
+        """As when the accept queue is full. Only the client's first segment has the numbers that fit the SYN cookie."""
+        listener, *frontend = self.serve_by_one_listener()
+        self.one.run("sysctl -qw net.ipv4.tcp_syncookies=2")
+        holder = self.ready_holder()
+        with self.filtered(self.one, "tcp dport 80 tcp flags & syn == 0 drop"):
+            clients = [self.open_unaccepted(*frontend) for _ in range(EACH)]
+            self.send_ports(clients)
+            with self.power_cut(holder, clients):
+                pass
+        self.assert_talking(self.accept_all(listener, clients))
+        self.assertEqual(self.active(self.serving_node()), len(clients))
+
+
+class ListeningTest(Takeover, unittest.TestCase):
+    def test_client_that_only_listens_learns_that_its_server_has_reset_it_in_the_outage(self):
+        place = self.serve_by_one_listener()
+        holder = self.ready_holder()
+        pairs = [self.open(*place) for _ in range(EACH)]
+        with self.power_cut(holder, pairs):
+            holder.link(False)
+            for _, server in pairs:
+                abort(server)
+        for client, _ in pairs:
+            client.settimeout(CLEAN_S)
+            self.assertRaises(ConnectionResetError, client.recv, 100)
 
 
 class DownloadTest(Takeover, unittest.TestCase):
@@ -161,8 +243,7 @@ class FirewallTest(Takeover, unittest.TestCase):
         with self.power_cut(holder, pairs):
             pass
         for client, _ in pairs:
-            client.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            client.close()
+            abort(client)
         for _, server in pairs:
             server.settimeout(CLEAN_S)
             self.assertRaises(ConnectionResetError, server.recv, 100)
@@ -182,9 +263,17 @@ class OtherForwardingTest(Takeover, unittest.TestCase):
         holder = self.ready_holder()
         listeners = {place: self.listen(self.one, place[1]) for place in places.values()}
         living, closed = ([self.open(listener, *place) for place, listener in listeners.items() for _ in range(EACH)] for _ in range(2))
-        with self.power_cut(holder, living + closed):
+        for listener in listeners.values():
+            listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, DEFERRED_S)
+        deferred = {place: self.open_unaccepted(*place) for place in listeners}
+        with self.power_cut(holder, [*living, *closed, *deferred]):
+            ports_of_nat = ", ".join(str(client.getsockname()[1]) for client, _ in closed[:EACH // 2])
             self.close(closed)
-        self.assert_only_these_live(living)
+        if not self.has_firewall:  # these clients vanish, so that only their server can answer
+            self.enterContext(self.filtered(self.client, f"tcp dport {{ {ports_of_nat} }} drop"))
+        self.wait_until_only_these_live([*living, *deferred])
+        self.send_ports(deferred.values())
+        self.assert_talking(living + [pair for place, client in deferred.items() for pair in self.accept_all(listeners[place], [client])])
 
 
 class EcmpTest(Balancers, unittest.TestCase):
@@ -215,8 +304,8 @@ class TakeoverTcIpv6Test(TakeoverTest):
     mode, family = "tc", staticmethod(twin)
 
 
-class DownloadTcIpv6FirewallTest(DownloadTest):
-    mode, family, has_firewall = "tc", staticmethod(twin), True
+class DownloadTcIpv6Test(DownloadTest):
+    mode, family = "tc", staticmethod(twin)
 
 
 class OtherForwardingFirewallTest(OtherForwardingTest):
