@@ -11,12 +11,11 @@ enum {
 	BURST_PROBES = 100,
 	BURST_MS = 2,
 	ANSWER_MS = 5,           /* after a pass, for the servers' answers */
-	DEFERRED_MS = 60000,     /* a server may defer its accept for so long */
 	SLICE_ENTRIES = 1 << 16, /* the thread has its copies to send, too */
 };
 
 /* A TIME-WAIT answers as a connection does. The last two rounds meet its end, and that of a firewall's memory of one. */
-static const uint32_t round_begins_ms[] = {0, 8000, 16000, 64000, 128000};
+static const uint32_t round_begins_ms[] = {0, 8000, 16000, 24000, 64000, 128000};
 enum { ROUNDS = sizeof(round_begins_ms) / sizeof(round_begins_ms[0]) };
 
 void sync_probes_begin(struct sync_probes *probes, uint64_t at_ms)
@@ -97,42 +96,33 @@ static void probe_by_source(struct sync_probes *probes, const struct copies *c, 
 	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
 		return;
 	note_inherited(probes, c, index);
-	if (!probes->asks_clients)
-		probe_server(probes, c, &client, cleans ? LB_TCP_SYN : LB_TCP_ACK);
-	else if (cleans || copies_has_server_spoken(c, &client.conn))
-		probe_client(probes, c, &client);
+	if (probes->asks_clients) {
+		if (cleans || copies_has_server_spoken(c, &client.conn))
+			probe_client(probes, c, &client);
+	} else if (cleans) {
+		probe_server(probes, c, &client, LB_TCP_SYN);
+	} else if (!(reply.conn.word & LB_CONN_FINS)) { /* any reset ends a half-closed conntrack entry, its firewall's too */
+		probe_server(probes, c, &client, LB_TCP_ACK);
+	}
 }
 
 /*
- * The data plane takes the answer of a server of nat for an ordinary segment. So the probe is an ACK, whose reset ends the flow. A
- * server resets it before its accept too, and so is asked only once its client has ignored a probe, or much later.
+ * Any other flow, by its client's entry. It stays noted, because an answer makes it the node's own. Its server is not asked: the
+ * data plane would take a reset for the connection's, though it may be a firewall's.
  */
-static bool may_ask_nat_server(const struct sync_probes *probes, uint32_t index, bool is_origin_lost)
-{
-	return is_noted(probes, index) && (is_origin_lost || round_begins_ms[probes->round] > DEFERRED_MS);
-}
-
-/* Any other flow, by its client's entry. It stays noted, because an answer makes it the node's own. */
 static void probe_by_origin(struct sync_probes *probes, const struct copies *c, uint64_t lost_origins, uint32_t index)
 {
-	const bool is_origin_lost = lost_origins >> copies_origin_at(c, index) & 1;
 	struct lb_env env = {.tables = &c->tables->director};
 	struct entry client;
-	bool is_one_way;
 
-	if (!is_origin_lost && !is_noted(probes, index))
+	if (!is_noted(probes, index) && !(lost_origins >> copies_origin_at(c, index) & 1))
 		return;
 	if (!entry_read(env.tables, index, &client) || lb_conn_is_elsewhere(&env, client.conn.word))
 		return;
-	is_one_way = client.conn.word & LB_CONN_ONE_WAY;
-	if (!is_one_way && lb_conn_hides_client(&client.conn))
+	if (!(client.conn.word & LB_CONN_ONE_WAY) && lb_conn_hides_client(&client.conn))
 		return;
-	if (probes->asks_clients) {
-		note_inherited(probes, c, index);
-		probe_client(probes, c, &client);
-	} else if (!is_one_way && may_ask_nat_server(probes, index, is_origin_lost)) {
-		probe_server(probes, c, &client, LB_TCP_ACK);
-	}
+	note_inherited(probes, c, index);
+	probe_client(probes, c, &client);
 }
 
 /* A server's denial has the probe's numbers, so the client does not know of it yet. Its answers will earn it a reset. */
@@ -156,7 +146,7 @@ static void send_slice(struct sync_probes *probes, const struct copies *c, const
 			continue;
 		if (word & LB_CONN_REPLY)
 			probe_by_source(probes, c, sources, index, word & LB_CONN_UNPROVEN);
-		else if (lost_origins && probes->round > 0)
+		else if (lost_origins && probes->round > 0 && probes->asks_clients)
 			probe_by_origin(probes, c, lost_origins, index);
 	}
 }

@@ -10,7 +10,7 @@
  * until it has accepted it. The server gets an ACK, whose answer becomes a keep-alive. A client ignores that while data is in
  * flight, so it is asked too if its server has answered. Otherwise its answer might fail the server's check of a SYN cookie.
  *
- * The later rounds end the flows whose closes have died with the former holder. A conntrack lets their SYNs pass, but no ACK.
+ * The later rounds end the flows whose closes have died with the former holder. They ask by SYNs, which a conntrack lets pass.
  */
 #include "dataplane/machine/inject.h"
 #include "dataplane/sync/sources.h"

@@ -27,10 +27,11 @@ DEFERRED_S = 120
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
 FULL_SEGMENT = b"x" * 1428
-DROP_INVALID = """table inet firewall {
-    chain input { type filter hook input priority 0; meta l4proto tcp ct state invalid drop; }
-}
+FIREWALL = """table inet firewall {{
+    chain input {{ type filter hook input priority 0; meta l4proto tcp ct state invalid {verdict}; }}
+}}
 """
+DROP, REJECT = "drop", "reject with tcp reset"
 
 
 def segments_sent(end):
@@ -44,14 +45,14 @@ def abort(end):
 
 class Takeover(ClusterExample):
     keys = {"check": {"type": "none"}}
-    has_firewall = False  # at the server; it drops the probes that are ACKs
+    firewall = None  # the server's verdict on invalid segments, such as the probes that are ACKs
 
     def setUp(self):
         self.faults = []
         self.two.programs.stop()
         self.one.programs.stop()
-        if self.has_firewall:
-            self.one.run(["nft", "-f", "-"], input=DROP_INVALID)
+        if self.firewall:
+            self.one.run(["nft", "-f", "-"], input=FIREWALL.format(verdict=self.firewall))
 
     def serve_by_one_listener(self):
         place = (self.listen(self.one, 80), self.address, self.port)
@@ -184,7 +185,7 @@ class UnfinishedTest(Takeover, unittest.TestCase):
 
 
 class CookieTest(Takeover, unittest.TestCase):
-    has_firewall = True
+    firewall = DROP
 
     def test_takeover_keeps_a_connection_of_which_the_server_has_no_state_yet(self):
         """As when the accept queue is full. Only the client's first segment has the numbers that fit the SYN cookie."""
@@ -214,6 +215,24 @@ class ListeningTest(Takeover, unittest.TestCase):
             self.assertRaises(ConnectionResetError, client.recv, 100)
 
 
+class HalfClosedTest(Takeover, unittest.TestCase):
+    firewall = REJECT
+
+    def test_half_closed_connection_outlives_the_probes_behind_a_firewall_that_resets(self):
+        place = self.serve_by_one_listener()
+        holder = self.ready_holder()
+        half_closed, closed = ([self.open(*place) for _ in range(EACH)] for _ in range(2))
+        for client, server in half_closed:
+            client.shutdown(socket.SHUT_WR)
+            self.assertEqual(server.recv(1), b"")
+        with self.power_cut(holder, closed):  # the others are no longer active
+            self.close(closed)
+        self.wait_until_only_these_live([])
+        for client, server in half_closed:
+            server.sendall(b"answer")
+            self.assertEqual(client.recv(100), b"answer")
+
+
 class DownloadTest(Takeover, unittest.TestCase):
     def test_download_goes_on_with_its_first_retransmission_after_a_takeover(self):
         """The server's numbers are ahead of the client's, so the client takes a keep-alive with them for an ordinary ACK."""
@@ -233,7 +252,7 @@ class DownloadTest(Takeover, unittest.TestCase):
 
 
 class FirewallTest(Takeover, unittest.TestCase):
-    has_firewall = True
+    firewall = DROP
 
     def test_server_behind_a_firewall_learns_that_its_clients_have_gone(self):
         """A client's answer to a probe ends the flow, but the server accepts only a reset with its own numbers."""
@@ -251,6 +270,7 @@ class FirewallTest(Takeover, unittest.TestCase):
 
 class OtherForwardingTest(Takeover, unittest.TestCase):
     """These flows need no proof, so the successor probes them only because their node is lost."""
+    firewall = REJECT
 
     def test_takeover_ends_the_flows_of_nat_and_dr_that_neither_end_has(self):
         web = self.mesh["services"][0] | {"backends": self.mesh["services"][0]["backends"][:1]}
@@ -267,10 +287,7 @@ class OtherForwardingTest(Takeover, unittest.TestCase):
             listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, DEFERRED_S)
         deferred = {place: self.open_unaccepted(*place) for place in listeners}
         with self.power_cut(holder, [*living, *closed, *deferred]):
-            ports_of_nat = ", ".join(str(client.getsockname()[1]) for client, _ in closed[:EACH // 2])
             self.close(closed)
-        if not self.has_firewall:  # these clients vanish, so that only their server can answer
-            self.enterContext(self.filtered(self.client, f"tcp dport {{ {ports_of_nat} }} drop"))
         self.wait_until_only_these_live([*living, *deferred])
         self.send_ports(deferred.values())
         self.assert_talking(living + [pair for place, client in deferred.items() for pair in self.accept_all(listeners[place], [client])])
@@ -306,10 +323,6 @@ class TakeoverTcIpv6Test(TakeoverTest):
 
 class DownloadTcIpv6Test(DownloadTest):
     mode, family = "tc", staticmethod(twin)
-
-
-class OtherForwardingFirewallTest(OtherForwardingTest):
-    has_firewall = True
 
 
 @needs_dpdk
