@@ -28,6 +28,7 @@
 #define REPORTED_WAIT_S    0.05
 #define OPENING_PATIENCE_S 5.0
 #define PATIENCE_S         40.0 /* TCP's seventh retransmission comes after 26 s */
+#define PORT_REST_S        0.01
 
 enum { LIFELONG_PER_KIND = 4, FIRST_UDP_PORT = 10000, SERVERS_MAX = 8 };
 
@@ -79,6 +80,7 @@ struct client {
 	double rush_rate;
 	int fd_end; /* above all that are open */
 	struct connection by_fd[OPEN_MAX];
+	double closed_at[UINT16_MAX + 1]; /* by port */
 };
 
 static void watch(const struct client *client, int operation, int fd, uint32_t events)
@@ -96,6 +98,7 @@ static void finish(struct client *client, struct connection *connection, const c
 	if (connection->request.kind == KIND_CONTROL)
 		client->controls[connection->first_answer.server].is_open = false;
 	close(connection->fd);
+	client->closed_at[connection->port] = now_s();
 	connection->fd = 0;
 	client->open_count--;
 }
@@ -132,13 +135,12 @@ static uint16_t take_udp_port(struct client *client)
 	}
 }
 
-static struct connection *begin(struct client *client, enum kind kind, const struct addrinfo *to, double lifetime_s)
+static int dial(struct client *client, enum kind kind, const struct addrinfo *to, uint16_t *port)
 {
 	const int type = kinds[kind].is_udp ? SOCK_DGRAM : SOCK_STREAM;
 	const int fd = must(socket(to->ai_family, type | SOCK_NONBLOCK, 0), "socket");
 	struct sockaddr_in6 own = {.sin6_family = (sa_family_t)to->ai_family}; /* IPv4 has its port in the same place */
 	socklen_t length = to->ai_addrlen;
-	const double now = now_s();
 
 	if (fd >= OPEN_MAX)
 		errx(2, "too many connections");
@@ -149,9 +151,27 @@ static struct connection *begin(struct client *client, enum kind kind, const str
 	if (connect(fd, to->ai_addr, to->ai_addrlen) && errno != EINPROGRESS)
 		err(2, "connect");
 	must(getsockname(fd, (struct sockaddr *)&own, &length), "getsockname");
+	*port = ntohs(own.sin6_port);
+	return fd;
+}
+
+/*
+ * A rush has no TIME-WAIT, so the kernel may reuse a port within microseconds. Linux drops a SYN that meets the last ACK of the
+ * port's former connection (SKB_DROP_REASON_TCP_CLOSE), with or without a balancer. So the client takes another port.
+ */
+static struct connection *begin(struct client *client, enum kind kind, const struct addrinfo *to, double lifetime_s)
+{
+	const double now = now_s();
+	uint16_t port;
+	int fd = dial(client, kind, to, &port);
+
+	while (now - client->closed_at[port] < PORT_REST_S) {
+		close(fd);
+		fd = dial(client, kind, to, &port);
+	}
 	client->by_fd[fd] = (struct connection){
 	    .fd = fd,
-	    .port = ntohs(own.sin6_port),
+	    .port = port,
 	    .request = {.connection = client->next_id++, .kind = (uint8_t)kind, .is_last = kind == KIND_SHORT},
 	    .opened = now,
 	    .awaited = now,
