@@ -15,6 +15,7 @@
 #include "dataplane/kernel/load/sizes.h"
 #include "dataplane/log.h"
 #include "dataplane/machine/aside.h"
+#include "dataplane/sync/pinned.h"
 #include "lbtables/events/line.h"
 #include "lbtables/events/tracker.h"
 
@@ -39,6 +40,7 @@ struct connection_log {
 	struct xdp_maps maps;
 	uint64_t generation;
 	bool has_tables, ends;
+	struct copies copies; /* only to read its notes */
 	struct log_names names;
 	struct event_reader reader;
 	struct tracker tracker;
@@ -70,6 +72,13 @@ static void add_report(void *context, const struct flow_report *report)
 	char *line = next_line(log);
 
 	log->size += log_line_of_flow(line, report->ended_ns + log->unix_shift_ns, service, report);
+}
+
+static bool is_copy(void *context, uint32_t index)
+{
+	const struct connection_log *log = context;
+
+	return copies_origin_at(&log->copies, index) != 0;
 }
 
 /* Only once the destination takes lines again, or this one would be lost too. */
@@ -161,6 +170,17 @@ static bool has_current_tables(const struct connection_log *log, uint64_t genera
 	return pins_entries(log->pin_dir, XDP_MAP_CONNS6) == log->maps.entries[XDP_MAP_CONNS6];
 }
 
+/* Any apply may begin or end the copying. */
+static void map_notes(struct connection_log *log)
+{
+	struct copies *copies = &log->copies;
+
+	sync_notes_unmap(copies->notes, copies->entries);
+	copies->tables = &log->maps.tables;
+	copies->entries = log->maps.tables.director.groups * LB_CONN_WAYS;
+	copies->notes = sync_notes_glance(log->pin_dir, copies->entries);
+}
+
 static void map_tables(struct connection_log *log)
 {
 	struct fl_sizes sizes;
@@ -180,6 +200,7 @@ static void release(struct connection_log *log)
 {
 	tracker_free(&log->tracker);
 	log_names_free(&log->names);
+	sync_notes_unmap(log->copies.notes, log->copies.entries);
 	xdp_maps_close(&log->maps);
 	free(log);
 }
@@ -200,7 +221,7 @@ int connection_log_open(struct connection_log **out, const char *pin_dir, const 
 	ring->log_position = log->reader.position;
 	log->published.is_on = true;
 	snprintf(log->published.destination, sizeof(log->published.destination), "%s", destination);
-	log->tracker = (struct tracker){.tables = &log->maps.tables, .report = add_report, .context = log};
+	log->tracker = (struct tracker){.tables = &log->maps.tables, .report = add_report, .is_copy = is_copy, .context = log};
 	arc4random_buf(log->tracker.flows.secret, sizeof(log->tracker.flows.secret));
 	err = writer_open(destination, &log->writer);
 	if (!err)
@@ -222,6 +243,7 @@ int connection_log_follow(struct connection_log *log, const struct dp_mesh *mesh
 		return 0;
 	pthread_mutex_lock(&log->lock);
 	map_tables(log);
+	map_notes(log);
 	if (log->has_tables)
 		err = log_names_follow(&log->names, mesh, &log->maps.tables.director);
 	pthread_mutex_unlock(&log->lock);
@@ -234,6 +256,7 @@ void connection_log_follow_tables(struct connection_log *log)
 		return;
 	pthread_mutex_lock(&log->lock);
 	map_tables(log);
+	map_notes(log);
 	log->next_group = 0;
 	pthread_mutex_unlock(&log->lock);
 }

@@ -30,21 +30,33 @@ static size_t size_of(uint32_t entries)
 	return sizeof(struct copy_notes) + entries * sizeof(struct copy_note);
 }
 
-static int open_notes(const char *path, uint32_t words)
+static uint32_t words_of(uint32_t entries)
+{
+	return (uint32_t)(size_of(entries) / sizeof(uint64_t));
+}
+
+static int find_notes(const char *path, uint32_t entries)
+{
+	struct bpf_map_info info = {0};
+	const int fd = bpf_obj_get(path);
+
+	if (fd < 0)
+		return fd;
+	if (!bpf_obj_get_info_by_fd(fd, &info, &(uint32_t){sizeof(info)}) && info.max_entries == words_of(entries))
+		return fd;
+	close(fd);
+	return -ENOENT;
+}
+
+static int open_notes(const char *path, uint32_t entries)
 {
 	LIBBPF_OPTS(bpf_map_create_opts, options, .map_flags = BPF_F_MMAPABLE);
-	struct bpf_map_info info = {0};
-	int fd = bpf_obj_get(path);
+	int fd = find_notes(path, entries);
 
-	if (fd >= 0) {
-		const int err = bpf_obj_get_info_by_fd(fd, &info, &(uint32_t){sizeof(info)});
-
-		if (!err && info.max_entries == words)
-			return fd;
-		close(fd);
-	}
+	if (fd >= 0)
+		return fd;
 	unlink(path);
-	fd = bpf_map_create(BPF_MAP_TYPE_ARRAY, "fl_" NOTES, sizeof(uint32_t), sizeof(uint64_t), words, &options);
+	fd = bpf_map_create(BPF_MAP_TYPE_ARRAY, "fl_" NOTES, sizeof(uint32_t), sizeof(uint64_t), words_of(entries), &options);
 	if (fd >= 0)
 		(void)bpf_obj_pin(fd, path); /* else the next daemon takes all flows for its own */
 	return fd;
@@ -61,7 +73,7 @@ int sync_notes_map(const char *pin_dir, struct copies *c)
 
 	if (entries == old_entries)
 		return 0;
-	fd = open_notes(path_of(path, pin_dir, NOTES), (uint32_t)(size_of(entries) / sizeof(uint64_t)));
+	fd = open_notes(path_of(path, pin_dir, NOTES), entries);
 	if (fd < 0)
 		return fd;
 	notes = mmap(NULL, size_of(entries), PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
@@ -79,6 +91,19 @@ int sync_notes_map(const char *pin_dir, struct copies *c)
 	else
 		sync_notes_unmap(old, old_entries);
 	return err;
+}
+
+struct copy_notes *sync_notes_glance(const char *pin_dir, uint32_t entries)
+{
+	char path[PATH_MAX];
+	const int fd = find_notes(path_of(path, pin_dir, NOTES), entries);
+	struct copy_notes *notes;
+
+	if (fd < 0)
+		return NULL;
+	notes = mmap(NULL, size_of(entries), PROT_READ, MAP_SHARED, fd, 0);
+	close(fd);
+	return notes == MAP_FAILED ? NULL : notes;
 }
 
 void sync_notes_unmap(struct copy_notes *notes, uint32_t entries)

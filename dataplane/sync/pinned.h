@@ -8,6 +8,8 @@
 
 /* Gives *copies the notes for its table's size, unless it has them. 0 or a negative errno. */
 int sync_notes_map(const char *pin_dir, struct copies *copies);
+/* For a reader, whose table has so many entries. NULL: the node has no notes for it. */
+struct copy_notes *sync_notes_glance(const char *pin_dir, uint32_t entries);
 void sync_notes_unmap(struct copy_notes *notes, uint32_t entries);
 void sync_status_write(const char *pin_dir, const struct dp_sync *status);
 /* How old the copies in the table are, for the next daemon's election. */

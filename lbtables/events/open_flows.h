@@ -13,7 +13,8 @@ struct open_flow {
 	uint64_t heard_ns; /* of its last event */
 	uint32_t next;     /* the table's */
 	uint8_t retries;
-	bool is_overdue; /* the last look found it ended, and its event may still have been in the ring */
+	bool is_unconfirmed; /* it was adopted, and has had no look since */
+	bool is_overdue;     /* the last look found it ended, and its event may still have been in the ring */
 };
 
 /* Zeros are an empty table, but for the secret. */

@@ -196,6 +196,11 @@ static void finish_gone(struct tracker *t, struct lb_env *env, struct open_flow 
 		finish(t, flow, FLOW_END_UNKNOWN, last_packet_ns(flow));
 }
 
+static bool is_copy(const struct tracker *t, const struct entry *e)
+{
+	return t->is_copy && t->is_copy(t->context, e->index);
+}
+
 static void look_at(struct tracker *t, struct open_flow *flow, uint64_t now_ns)
 {
 	struct lb_env env = {.tables = &t->tables->director};
@@ -210,6 +215,12 @@ static void look_at(struct tracker *t, struct open_flow *flow, uint64_t now_ns)
 		open_flows_remove(&t->flows, flow);
 		return;
 	}
+	/* A copy passes for the node's own in the moment of its import. */
+	if (flow->is_unconfirmed && !flow->heard_ns && is_there && is_copy(t, &e)) {
+		open_flows_remove(&t->flows, flow);
+		return;
+	}
+	flow->is_unconfirmed = false;
 	if (is_there)
 		flow->conn.word = e.conn.word;
 	flow->is_overdue = !is_there || is_elsewhere || is_removed || is_over(e.conn.word, lb_conn_idle(e.conn.word, now));
@@ -253,6 +264,17 @@ static bool is_own_and_open(struct lb_env *env, uint64_t word)
 	return (word & LB_CONN_UDP) || lb_conn_is_open(word);
 }
 
+static void adopt(struct tracker *t, const struct entry *e)
+{
+	struct open_flow *flow;
+
+	if (is_copy(t, e) || open_flows_find(&t->flows, &e->conn, &e->whole))
+		return;
+	flow = open_flows_add(&t->flows, &e->conn, &e->whole);
+	if (flow)
+		flow->is_unconfirmed = true;
+}
+
 void tracker_adopt(struct tracker *t, uint32_t first_group, uint32_t count)
 {
 	struct lb_env env = {.tables = &t->tables->director};
@@ -262,10 +284,8 @@ void tracker_adopt(struct tracker *t, uint32_t first_group, uint32_t count)
 	for (uint32_t index = first_group * LB_CONN_WAYS; index < end; index++) {
 		if (!lb_read_once(&env.tables->tags[index / LB_CONN_WAYS]) || !entry_read(env.tables, index, &e))
 			continue;
-		if (!is_own_and_open(&env, e.conn.word) || log_of(t, pool_of(t, e.conn.word)) == LB_LOG_OFF)
-			continue;
-		if (!open_flows_find(&t->flows, &e.conn, &e.whole))
-			open_flows_add(&t->flows, &e.conn, &e.whole);
+		if (is_own_and_open(&env, e.conn.word) && log_of(t, pool_of(t, e.conn.word)) != LB_LOG_OFF)
+			adopt(t, &e);
 	}
 }
 

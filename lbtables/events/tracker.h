@@ -14,6 +14,7 @@
 struct tracker {
 	struct lb_tables *tables;
 	void (*report)(void *context, const struct flow_report *report);
+	bool (*is_copy)(void *context, uint32_t index); /* has only a peer seen this entry's last packet? May be NULL */
 	void *context;
 
 	struct open_flows flows;

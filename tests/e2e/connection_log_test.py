@@ -19,7 +19,7 @@ import unittest
 
 from dpdk_test import needs_dpdk
 from failing_servers_test import IS_LONG, ClusterExample
-from failover import Balancers
+from failover import VIP, Balancers
 from growth_peers_test import has_full_table
 from growth_test import FIRST_ENTRIES
 from premises import WAIT_S
@@ -186,6 +186,30 @@ class LogTest(Logging, unittest.TestCase):
             http.whoami()
         line = self.line_of(own, successor)
         self.assertEqual((re.sub(r"[][]", "", line["source"]), line["end"], line["duration_ms"]), (source, "client_closed", None))
+
+
+class CopiesTest(Logging, unittest.TestCase):
+    def test_node_logs_no_connection_of_which_it_has_only_a_copy(self):
+        """A node looks for its own flows in the table at its start, at a growth and at each apply."""
+        forwarder, *others = self.lab.hosts
+        self.one.prepare("dr", vip=VIP)
+        self.lab.router.run(f"ip route replace {VIP} via {forwarder.ip}")
+        listener = self.listen(self.one, SINK_PORT)
+        direct = {"name": "direct", "forward": "dr", "addresses": [VIP], "ports": [{"published": SINK_PORT}],
+                  "check": {"type": "none"}, "backends": [{"address": self.one.ip}]}
+        self.node.reload({"services": [direct | {"log": "errors"}]}, WAIT_S)
+
+        def count_active():
+            return [sum(row["active"] for row in json.loads(host.fairlead("backends", "--json"))) for host in self.lab.hosts]
+        with connect(self.client, VIP, SINK_PORT) as client, listener.accept()[0]:
+            own = endpoint(*client.getsockname())
+            wait_for(lambda: all(count_active()), WAIT_S, "it is copied")
+            self.node.reload({"services": [direct | {"log": "all"}]}, WAIT_S)
+            time.sleep(LOOKS_S)
+        self.line_of(own, forwarder)
+        wait_for(lambda: not any(count_active()), WAIT_S, "its close is copied")
+        time.sleep(LOOKS_S)
+        self.assertEqual([line for host in others for line in self.lines(host=host)], [])
 
 
 class GrowthTest(Logging, unittest.TestCase):

@@ -254,6 +254,40 @@ static void an_adopted_connection_is_no_failed_handshake(void **state)
 	conclude(DIRECTOR_LOGS_ALL);
 }
 
+static bool is_copy(void *answer, uint32_t index)
+{
+	(void)index;
+	return *(const bool *)answer;
+}
+
+/* Opens a connection of which the tracker gets no event. */
+static void inherit(bool *is_known_as_copy)
+{
+	struct dialogue c;
+
+	follow(DIRECTOR_LOGS_ALL, LB_FORWARD_NAT);
+	tracker.is_copy = is_copy;
+	tracker.context = is_known_as_copy;
+	connect_client(&c);
+	reader = event_reader_at_head(bed->tables.director.events);
+	flow_count = 0;
+}
+
+static void a_copy_has_no_report_even_if_its_note_comes_late(void **state)
+{
+	bool is_known_as_copy = true;
+
+	(void)state;
+	inherit(&is_known_as_copy);
+	tracker_adopt(&tracker, 0, bed->tables.director.groups);
+	assert_int_equal(tracker.flows.count, 0);
+	is_known_as_copy = false;
+	tracker_adopt(&tracker, 0, bed->tables.director.groups);
+	assert_int_equal(tracker.flows.count, 1);
+	is_known_as_copy = true;
+	conclude(DIRECTOR_LOGS_ALL);
+}
+
 static void a_line_has_all_fields(void **state)
 {
 	const struct flow_endpoint client = {ip_address_of6((struct in6_addr){.s6_addr = {0x20, 1, 0xd, 0xb8, [15] = 7}}), 40000};
@@ -275,6 +309,7 @@ int main(void)
 					   CASE(a_datagram_that_is_scheduled_alone_is_no_error),
 					   CASE(a_removed_services_connection_has_its_report_at_once),
 					   CASE(an_adopted_connection_is_no_failed_handshake),
+					   CASE(a_copy_has_no_report_even_if_its_note_comes_late),
 					   CASE(a_line_has_all_fields)};
 
 	seed = bed_seed();
