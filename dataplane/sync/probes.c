@@ -81,8 +81,14 @@ static void forget_inherited(struct sync_probes *probes)
 	probes->inherited_room = 0;
 }
 
-/* A fullnat flow, by its reply's entry. It stays noted, because the last segments of a close may have proved it. */
-static void probe_by_source(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources, uint32_t index,
+/* Do the server's answers come to this node? */
+static bool gets_replies(const struct copies *c, const struct sync_sources *sources, const struct lb_conn *client)
+{
+	return sync_sources_place(sources, (uint32_t)client->to_addrs) == SOURCE_HERE || copies_is_nat_here(c, client);
+}
+
+/* A flow of fullnat or nat, by its reply's entry. It stays noted, because the last segments of a close may have proved it. */
+static void probe_both_ends(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources, uint32_t index,
 			    bool is_unproven)
 {
 	const bool cleans = probes->round > 0;
@@ -93,7 +99,7 @@ static void probe_by_source(struct sync_probes *probes, const struct copies *c, 
 	if (!entry_read(&c->tables->director, index, &reply))
 		return;
 	client = entry_opposite(&reply);
-	if (sync_sources_place(sources, (uint32_t)client.conn.to_addrs) != SOURCE_HERE)
+	if (!gets_replies(c, sources, &client.conn))
 		return;
 	note_inherited(probes, c, index);
 	if (probes->asks_clients) {
@@ -106,11 +112,8 @@ static void probe_by_source(struct sync_probes *probes, const struct copies *c, 
 	}
 }
 
-/*
- * Any other flow, by its client's entry. It stays noted, because an answer makes it the node's own. Its server is not asked: the
- * data plane would take a reset for the connection's, though it may be a firewall's.
- */
-static void probe_by_origin(struct sync_probes *probes, const struct copies *c, uint64_t lost_origins, uint32_t index)
+/* Any other flow, by its client's entry. It stays noted, because an answer makes it the node's own. */
+static void probe_client_alone(struct sync_probes *probes, const struct copies *c, uint64_t lost_origins, uint32_t index)
 {
 	struct lb_env env = {.tables = &c->tables->director};
 	struct entry client;
@@ -120,6 +123,8 @@ static void probe_by_origin(struct sync_probes *probes, const struct copies *c, 
 	if (!entry_read(env.tables, index, &client) || lb_conn_is_elsewhere(&env, client.conn.word))
 		return;
 	if (!(client.conn.word & LB_CONN_ONE_WAY) && lb_conn_hides_client(&client.conn))
+		return;
+	if (copies_is_nat_here(c, &client.conn))
 		return;
 	note_inherited(probes, c, index);
 	probe_client(probes, c, &client);
@@ -145,9 +150,9 @@ static void send_slice(struct sync_probes *probes, const struct copies *c, const
 		    !may_have_an_end(probes, index, word))
 			continue;
 		if (word & LB_CONN_REPLY)
-			probe_by_source(probes, c, sources, index, word & LB_CONN_UNPROVEN);
+			probe_both_ends(probes, c, sources, index, word & LB_CONN_UNPROVEN);
 		else if (lost_origins && probes->round > 0 && probes->asks_clients)
-			probe_by_origin(probes, c, lost_origins, index);
+			probe_client_alone(probes, c, lost_origins, index);
 	}
 }
 
@@ -174,6 +179,8 @@ uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, co
 	due_ms = MAX(probes->began_ms + round_begins_ms[probes->round], probes->next_burst_ms);
 	if (now_ms < due_ms)
 		return due_ms;
+	if (lost_origins && !probes->asks_clients && !probes->next)
+		copies_unprove_nat(c, lost_origins);
 	send_slice(probes, c, sources, lost_origins);
 	if (probes->burst >= BURST_PROBES) {
 		probes->burst = 0;

@@ -128,6 +128,10 @@ typedef bool copies_source_test(const void *context, uint32_t source_be);
 void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, const void *context);
 /* Behind ECMP: asks all peers for the clients' numbers of the unproven flows whose replies come here, or soon will. False: none. */
 bool copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context);
+/* Is it a connection of nat whose two directions pass this node, as the holder? client: that entry. */
+bool copies_is_nat_here(const struct copies *c, const struct lb_conn *client);
+/* Makes those of these origins unproven, so that the data plane recognises their servers' answers to probes. A bit for each. */
+void copies_unprove_nat(const struct copies *c, uint64_t origins);
 /* Has the server of this unproven flow shown its numbers in the last seconds? */
 bool copies_has_server_spoken(const struct copies *c, const struct lb_conn *client);
 #endif

@@ -133,6 +133,37 @@ void copies_review_proofs(struct copies *c, copies_source_test *is_elsewhere, co
 	}
 }
 
+/* A director would take a probe for a client's packet. */
+bool copies_is_nat_here(const struct copies *c, const struct lb_conn *client)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+	const struct lb_server *server = &env.tables->servers[lb_conn_server(client->word)];
+
+	if (server->forward != LB_FORWARD_NAT || server->is_director)
+		return false;
+	if ((client->word & LB_CONN_ONE_WAY) || lb_conn_hides_client(client))
+		return false;
+	return moves_by_arp(c, client->word) && !lb_conn_is_elsewhere(&env, client->word);
+}
+
+void copies_unprove_nat(const struct copies *c, uint64_t origins)
+{
+	struct lb_env env = {.tables = &c->tables->director};
+
+	for (uint32_t index = 0; index < c->entries; index++) {
+		struct entry client, reply;
+
+		if (c->pause && index % (PAUSE_GROUPS * LB_CONN_WAYS) == 0)
+			c->pause(c->context);
+		if (!(origins >> c->notes->at[index].origin & 1) || !entry_read(env.tables, index, &client))
+			continue;
+		if (!notes_origin(c, &client) || !lb_conn_is_open(client.conn.word) || !copies_is_nat_here(c, &client.conn))
+			continue;
+		if (entry_find(&env, entry_opposite(&client), &reply))
+			mark(&env, reply, true);
+	}
+}
+
 /* A copy that is sent with the keep-alive comes too late for the client's answer, and Linux answers only one in 500 ms. */
 bool copies_ask_for_proofs(struct copies *c, copies_source_test *gets_replies, const void *context)
 {

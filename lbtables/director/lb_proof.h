@@ -13,7 +13,8 @@
  *   data again    -->                                             -->
  *
  * A former client answers the keep-alive by a reset with the server's own number, which ends the lost connection there. A client's
- * segments always pass, so its request proves the flow by the time of the answer.
+ * segments always pass, so its request proves the flow by the time of the answer. A nat flow has no former client, and gets the
+ * flag only for the daemon's probes.
  *
  * The flag means less in the client's entry: the node wants the numbers of its next segment. Behind ECMP that may pass another
  * node, and the copies carry them (lbtables/copies/proof.c).

@@ -268,11 +268,12 @@ class FirewallTest(Takeover, unittest.TestCase):
             self.assertRaises(ConnectionResetError, server.recv, 100)
 
 
-class OtherForwardingTest(Takeover, unittest.TestCase):
-    """These flows need no proof, so the successor probes them only because their node is lost."""
+class OtherForwarding(Takeover):
+    """These flows have no source that moves, so the successor probes them only because their node is lost."""
     firewall = REJECT
 
-    def test_takeover_ends_the_flows_of_nat_and_dr_that_neither_end_has(self):
+    def serve_by_nat_and_dr(self):
+        """Returns the listener of each frontend, that of nat first."""
         web = self.mesh["services"][0] | {"backends": self.mesh["services"][0]["backends"][:1]}
         plain = {key: value for key, value in web.items() if key != "sources"}
         places = {"nat": (self.address, 9001), "dr": (self.family(DIRECT), 9002)}
@@ -280,8 +281,13 @@ class OtherForwardingTest(Takeover, unittest.TestCase):
                     for forward, (address, port) in places.items()]
         self.one.prepare("dr", vip=DIRECT).prepare("nat", via=GATEWAY)
         self.node.reload({"services": [web, *services], "floating": [GATEWAY]}, WAIT_S)
+        return {place: self.listen(self.one, place[1]) for place in places.values()}
+
+
+class OtherForwardingTest(OtherForwarding, unittest.TestCase):
+    def test_takeover_ends_the_flows_of_nat_and_dr_that_neither_end_has(self):
+        listeners = self.serve_by_nat_and_dr()
         holder = self.ready_holder()
-        listeners = {place: self.listen(self.one, place[1]) for place in places.values()}
         living, closed = ([self.open(listener, *place) for place, listener in listeners.items() for _ in range(EACH)] for _ in range(2))
         for listener in listeners.values():
             listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_DEFER_ACCEPT, DEFERRED_S)
@@ -291,6 +297,22 @@ class OtherForwardingTest(Takeover, unittest.TestCase):
         self.wait_until_only_these_live([*living, *deferred])
         self.send_ports(deferred.values())
         self.assert_talking(living + [pair for place, client in deferred.items() for pair in self.accept_all(listeners[place], [client])])
+
+
+class VanishedClientTest(OtherForwarding, unittest.TestCase):
+    def test_takeover_ends_a_closed_flow_of_nat_by_its_servers_word_and_keeps_a_living_one(self):
+        (place, listener), _ = self.serve_by_nat_and_dr().items()
+        holder = self.ready_holder()
+        living, closed = ([self.open(listener, *place) for _ in range(EACH)] for _ in range(2))
+        with self.power_cut(holder, living + closed):
+            self.close(closed)
+        with self.filtered(self.client, "meta l4proto tcp drop"):
+            self.wait_until_only_these_live(living)
+        for client, server in living:
+            server.sendall(b"news")
+        for client, server in living:
+            self.assertEqual(client.recv(100), b"news")
+        self.assert_talking(living)
 
 
 class EcmpTest(Balancers, unittest.TestCase):
