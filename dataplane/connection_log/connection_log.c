@@ -170,7 +170,7 @@ static bool has_current_tables(const struct connection_log *log, uint64_t genera
 	return pins_entries(log->pin_dir, XDP_MAP_CONNS6) == log->maps.entries[XDP_MAP_CONNS6];
 }
 
-/* Any apply may begin or end the copying. */
+/* Any apply may begin the copying. */
 static void map_notes(struct connection_log *log)
 {
 	struct copies *copies = &log->copies;

@@ -150,11 +150,18 @@ const char *dp_sync_state_text(enum dp_sync_state state)
 	return texts[state <= DP_SYNC_CURRENT ? state : 0];
 }
 
+void sync_status_unpin(const char *pin_dir)
+{
+	char path[PATH_MAX];
+
+	unlink(path_of(path, pin_dir, COPIED));
+	unlink(path_of(path, pin_dir, STATUS));
+}
+
 void sync_unpin(const char *pin_dir)
 {
 	char path[PATH_MAX];
 
 	unlink(path_of(path, pin_dir, NOTES));
-	unlink(path_of(path, pin_dir, COPIED));
-	unlink(path_of(path, pin_dir, STATUS));
+	sync_status_unpin(pin_dir);
 }

@@ -15,5 +15,7 @@ void sync_status_write(const char *pin_dir, const struct dp_sync *status);
 /* How old the copies in the table are, for the next daemon's election. */
 void sync_copied_write(const char *pin_dir, struct standing_peers peers);
 struct standing_peers sync_copied_read(const char *pin_dir);
+/* For a node that stops copying. The notes stay, as the copies in its table do. */
+void sync_status_unpin(const char *pin_dir);
 void sync_unpin(const char *pin_dir);
 #endif

@@ -385,7 +385,7 @@ static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct
 	}
 	if (!mesh->sync_port && !*sync) {
 		sync_board_set_peers(setup.board, (struct standing_peers){0});
-		sync_unpin(setup.pin_dir);
+		sync_status_unpin(setup.pin_dir);
 		return 0;
 	}
 	if (!*sync) {

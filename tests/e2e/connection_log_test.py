@@ -204,8 +204,9 @@ class CopiesTest(Logging, unittest.TestCase):
         with connect(self.client, VIP, SINK_PORT) as client, listener.accept()[0]:
             own = endpoint(*client.getsockname())
             wait_for(lambda: all(count_active()), WAIT_S, "it is copied")
-            self.node.reload({"services": [direct | {"log": "all"}]}, WAIT_S)
-            time.sleep(LOOKS_S)
+            for sync in ({"sync": False}, {}):
+                self.node.reload({"services": [direct | {"log": "all"}]} | sync, WAIT_S)
+                time.sleep(LOOKS_S)
         self.line_of(own, forwarder)
         wait_for(lambda: not any(count_active()), WAIT_S, "its close is copied")
         time.sleep(LOOKS_S)
