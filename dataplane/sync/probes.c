@@ -105,10 +105,8 @@ static void probe_both_ends(struct sync_probes *probes, const struct copies *c, 
 	if (probes->asks_clients) {
 		if (cleans || copies_has_server_spoken(c, &client.conn))
 			probe_client(probes, c, &client);
-	} else if (cleans) {
-		probe_server(probes, c, &client, LB_TCP_SYN);
-	} else if (!(reply.conn.word & LB_CONN_FINS)) { /* any reset ends a half-closed conntrack entry, its firewall's too */
-		probe_server(probes, c, &client, LB_TCP_ACK);
+	} else if (!(reply.conn.word & LB_CONN_FINS)) {
+		probe_server(probes, c, &client, cleans ? LB_TCP_SYN : LB_TCP_ACK);
 	}
 }
 

@@ -26,6 +26,7 @@ RETURN_S = 3.5  # a client that uses its port again any sooner gets its former s
 DEFERRED_S = 120
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
+UNACKED = struct.Struct("24xI")  # tcpi_unacked
 FULL_SEGMENT = b"x" * 1428
 FIREWALL = """table inet firewall {{
     chain input {{ type filter hook input priority 0; meta l4proto tcp ct state invalid {verdict}; }}
@@ -36,6 +37,10 @@ DROP, REJECT = "drop", "reject with tcp reset"
 
 def segments_sent(end):
     return SEGMENTS_OUT.unpack(end.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, SEGMENTS_OUT.size))[0]
+
+
+def is_acknowledged(end):
+    return not UNACKED.unpack(end.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, UNACKED.size))[0]
 
 
 def abort(end):
@@ -218,19 +223,30 @@ class ListeningTest(Takeover, unittest.TestCase):
 class HalfClosedTest(Takeover, unittest.TestCase):
     firewall = REJECT
 
-    def test_half_closed_connection_outlives_the_probes_behind_a_firewall_that_resets(self):
-        place = self.serve_by_one_listener()
-        holder = self.ready_holder()
-        half_closed, closed = ([self.open(*place) for _ in range(EACH)] for _ in range(2))
-        for client, server in half_closed:
+    def open_half_closed(self, place, remembered_s):
+        self.one.run(f"sysctl -qw net.netfilter.nf_conntrack_tcp_timeout_close_wait={remembered_s}")
+        pairs = [self.open(*place) for _ in range(EACH)]
+        for client, server in pairs:
             client.shutdown(socket.SHUT_WR)
             self.assertEqual(server.recv(1), b"")
+        wait_for(lambda: all(is_acknowledged(client) for client, _ in pairs), WAIT_S, "the server has acknowledged the FINs")
+        return pairs
+
+    def test_half_closed_connection_outlives_the_probes_behind_a_firewall_that_resets(self):
+        """The server's conntrack has forgotten half of them, and picks them up again by their next segments."""
+        place = self.serve_by_one_listener()
+        holder = self.ready_holder()
+        half_closed = self.open_half_closed(place, remembered_s=1) + self.open_half_closed(place, remembered_s=60)
+        wait_for(lambda: self.one.output("cat /proc/net/nf_conntrack").count("CLOSE_WAIT") == EACH, WAIT_S, "it has forgotten them")
+        closed = [self.open(*place) for _ in range(EACH)]
         with self.power_cut(holder, closed):  # the others are no longer active
             self.close(closed)
         self.wait_until_only_these_live([])
         for client, server in half_closed:
-            server.sendall(b"answer")
-            self.assertEqual(client.recv(100), b"answer")
+            for part in (b"an", b"swer"):
+                server.sendall(part)
+                self.assertEqual(client.recv(100), part)
+                wait_for(lambda: is_acknowledged(server), WAIT_S, "the client's ACK passes the firewall")
 
 
 class DownloadTest(Takeover, unittest.TestCase):
