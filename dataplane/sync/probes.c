@@ -11,6 +11,7 @@ enum {
 	BURST_PROBES = 100,
 	BURST_MS = 2,
 	ANSWER_MS = 5,           /* after a pass, for the servers' answers */
+	REMEMBERED_TICKS = 30,   /* half the time for which Linux's conntrack keeps a half-closed connection */
 	SLICE_ENTRIES = 1 << 16, /* the thread has its copies to send, too */
 };
 
@@ -87,6 +88,19 @@ static bool gets_replies(const struct copies *c, const struct sync_sources *sour
 	return sync_sources_place(sources, (uint32_t)client->to_addrs) == SOURCE_HERE || copies_is_nat_here(c, client);
 }
 
+/*
+ * A firewall's reset of an ACK would end the conntrack entry of a half-closed connection. A conntrack also forgets such a one
+ * within a minute, after which a SYN would make its true segments invalid. A client's answer to an earlier round renews the entry.
+ */
+static bool may_harm_server(const struct sync_probes *probes, const struct copies *c, uint64_t word)
+{
+	const bool has_asked_client = probes->round > 1;
+
+	if (!(word & LB_CONN_FINS))
+		return false;
+	return !has_asked_client || lb_conn_idle(word, (uint32_t)(c->now_ns >> LB_TICK_SHIFT)) >= REMEMBERED_TICKS;
+}
+
 /* A flow of fullnat or nat, by its reply's entry. It stays noted, because the last segments of a close may have proved it. */
 static void probe_both_ends(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources, uint32_t index,
 			    bool is_unproven)
@@ -105,7 +119,7 @@ static void probe_both_ends(struct sync_probes *probes, const struct copies *c, 
 	if (probes->asks_clients) {
 		if (cleans || copies_has_server_spoken(c, &client.conn))
 			probe_client(probes, c, &client);
-	} else if (!(reply.conn.word & LB_CONN_FINS)) {
+	} else if (!may_harm_server(probes, c, reply.conn.word)) {
 		probe_server(probes, c, &client, cleans ? LB_TCP_SYN : LB_TCP_ACK);
 	}
 }

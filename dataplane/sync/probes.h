@@ -11,9 +11,6 @@
  * flight, so it is asked too if its server has answered. Otherwise its answer might fail the server's check of a SYN cookie.
  *
  * The later rounds end the flows whose closes have died with the former holder. They ask by SYNs, which a conntrack lets pass.
- *
- * The server of a half-closed connection is never asked. Its firewall's reset of an ACK would end the conntrack entry. And a
- * conntrack forgets such a connection within a minute or two, after which a SYN would make its true segments invalid.
  */
 #include "dataplane/machine/inject.h"
 #include "dataplane/sync/sources.h"

@@ -319,11 +319,16 @@ class VanishedClientTest(OtherForwarding, unittest.TestCase):
     def test_takeover_ends_a_closed_flow_of_nat_by_its_servers_word_and_keeps_a_living_one(self):
         (place, listener), _ = self.serve_by_nat_and_dr().items()
         holder = self.ready_holder()
-        living, closed = ([self.open(listener, *place) for _ in range(EACH)] for _ in range(2))
+        living, closed, half_copied = ([self.open(listener, *place) for _ in range(EACH)] for _ in range(3))
+        for client, _ in half_copied:
+            client.shutdown(socket.SHUT_WR)
         with self.power_cut(holder, living + closed):
-            self.close(closed)
+            self.close(closed + half_copied)
         with self.filtered(self.client, "meta l4proto tcp drop"):
             self.wait_until_only_these_live(living)
+            successor = self.serving_node()
+            wait_for(lambda: " closing " not in successor.fairlead("flows"), self.struck + CLEAN_S - time.monotonic(),
+                     "the connections whose second FIN had no copy are gone")
         for client, server in living:
             server.sendall(b"news")
         for client, server in living:
