@@ -12,13 +12,12 @@
 #include "control/base/cleanup.h"
 #include "control/base/host_port.h"
 #include "control/base/json_auto.h"
-#include "control/base/json_file.h"
 
 /* The views of the tables must work while the daemon hangs or has no leader. A survey waits 5 s for a node. */
 enum { SCALING_MS = 1000, SERVERS_MS = 7000 };
 
 /* A node that is down gets the change when it returns. If it serves meanwhile, the API has failed. */
-static int report(const struct cli *cli, int err, json_t *reply)
+int cli_report_change(const struct cli *cli, int err, json_t *reply)
 {
 	const json_t *item;
 	int status = 0;
@@ -42,33 +41,6 @@ static int report(const struct cli *cli, int err, json_t *reply)
 	return status;
 }
 
-static int apply(struct cli *cli)
-{
-	json_t *file = NULL, *reply = NULL;
-	struct error error;
-	int err;
-
-	if (balancer_read_file(cli_text(cli, "file"), &file, &error))
-		return cli_fail(cli, "%s", error.message);
-	err = api_call(cli->api, "PUT",
-		       json_pack("{sb sb so*}", "dry-run", cli_true(cli, "dry-run"), "prune", cli_true(cli, "prune"), "name",
-				 json_string(json_file_name(cli_text(cli, "file")).text)),
-		       file, &reply, "fairlead/mesh", NULL);
-	return report(cli, err, reply);
-}
-
-static int export(struct cli *cli)
-{
-	AUTO_JSON json_t *file = NULL;
-
-	if (api_get(cli->api, NULL, &file, "fairlead/mesh"))
-		return cli_fail_api(cli);
-	mesh_print(file, stdout);
-	if (fflush(stdout) || ferror(stdout))
-		return cli_fail(cli, "cannot write the mesh file: %s", strerror(errno));
-	return 0;
-}
-
 /* count: of the arguments [SERVICE] SERVER. */
 static int change_server(struct cli *cli, const char *method, size_t count, json_t *body)
 {
@@ -82,7 +54,7 @@ static int change_server(struct cli *cli, const char *method, size_t count, json
 			       NULL);
 	else
 		err = api_call(cli->api, method, NULL, body, &reply, "fairlead/servers", cli->args[0], NULL);
-	return report(cli, err, reply);
+	return cli_report_change(cli, err, reply);
 }
 
 static int get_servers(const struct cli *cli, const char *service, json_t **rows)
@@ -296,12 +268,6 @@ void balancer_print_scaling(const char *host, const char *service)
 	api_close(api);
 }
 
-static const struct flag apply_flags[] = {
-    {"file", 'f', &flag_string, "The mesh file, or - for the standard input"},
-    {"dry-run", 0, &flag_bool, "Check it on all directors and print the difference, but change nothing"},
-    {"prune", 0, &flag_bool, "Also remove the settings and the applied services that the file lacks"},
-    {0},
-};
 static const struct flag add_flags[] = {
     {"weight", 0, &flag_uint, "Its share of new connections (default 1)"},
     {"backup", 0, &flag_bool, "Use it only while no other server is usable"},
@@ -319,8 +285,6 @@ static const struct flag drain_flags[] = {
 static const struct flag list_flags[] = {{"json", 0, &flag_bool, "Print JSON"}, {0}};
 
 const struct command balancer_commands[] = {
-    {"apply", "-f FILE", "Apply a mesh file to all nodes", apply, apply_flags, 0, 0, false},
-    {"export", "", "Print the running configuration as a mesh file", export, NULL, 0, 0, false},
     {"drain", "[SERVICE] SERVER", "Send a server no new connections", drain, drain_flags, 1, 2, false},
     {"enable", "[SERVICE] SERVER", "Send it new connections again", enable, drain_flags + 2, 1, 2, false},
     {"weight", "[SERVICE] SERVER N", "Set a server's weight", weight, drain_flags + 2, 2, 3, false},

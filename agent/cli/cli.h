@@ -42,6 +42,7 @@ enum { ARGS_MANY = 255 };
 extern const struct command swarm_commands[], node_commands[], service_commands[],
     network_commands[], secret_commands[], container_commands[], image_commands[],
     volume_commands[], system_commands[], import_commands[];
+extern const struct command apply_commands[], history_commands[];
 
 /* The value of a flag; "" and 0 where it was not given. Borrowed. */
 const char *cli_text(const struct cli *cli, const char *flag);
@@ -59,6 +60,9 @@ void cli_filter_add(json_t *filters, const char *name, const char *value);
 __attribute__((format(printf, 2, 3))) int cli_fail(const struct cli *cli, const char *format, ...);
 /* The same with what the last request ended with. */
 int cli_fail_api(const struct cli *cli);
+
+/* Prints the answer to a change under /fairlead/, and takes it over. err: of the request. Returns the exit code. */
+int cli_report_change(const struct cli *cli, int err, json_t *reply);
 
 /* Runs one(cli, argument) for each argument; 1 if any of them failed. */
 int cli_each(struct cli *cli, int (*one)(struct cli *cli, const char *argument));

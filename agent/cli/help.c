@@ -19,6 +19,8 @@ static const struct {
     {"image", "Manage images", image_commands},
     {"volume", "Manage volumes", volume_commands},
     {"system", "Manage the daemon", system_commands},
+    {"", NULL, apply_commands}, /* these lists have no group */
+    {"", NULL, history_commands},
     {"server", "Manage a cluster's ordinary servers", balancer_commands},
     {"import", "Convert the configuration of IPVS or keepalived", import_commands},
 };
@@ -51,7 +53,7 @@ const struct command *command_find(const char *group, const char *word)
 bool command_is_group(const char *word)
 {
 	for (size_t i = 0; i < GROUPS; i++)
-		if (!strcmp(groups[i].name, word))
+		if (groups[i].about && !strcmp(groups[i].name, word))
 			return true;
 	return false;
 }
@@ -100,13 +102,18 @@ void help_group(const char *program, const char *group, FILE *out)
 		group);
 }
 
+static bool is_of_balancer(const struct command *list)
+{
+	return list == apply_commands || list == history_commands || list == balancer_commands || list == import_commands;
+}
+
 static void list_commands(bool of_balancer, FILE *out)
 {
 	for (int singles = 0; singles <= 1; singles++) {
 		for (size_t i = 0; i < GROUPS; i++) {
-			if (of_balancer != (groups[i].commands == import_commands || groups[i].commands == balancer_commands))
+			if (of_balancer != is_of_balancer(groups[i].commands))
 				continue;
-			if (!singles)
+			if (!singles && groups[i].about)
 				fprintf(out, "  %-12s%s\n", groups[i].name, groups[i].about);
 			for (const struct command *command = groups[i].commands; singles && command->name; command++)
 				if (!strchr(command->name, ' '))
