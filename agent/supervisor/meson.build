@@ -1,8 +1,10 @@
-# The supervisor of servers. The commands and the managers need only its overrides.
+# The supervisor of servers. The commands and the managers need only its overrides and its faults.
 overrides_deps = [base_dep, library_dep]
 overrides_dep = declare_dependency(dependencies: overrides_deps,
   link_with: static_library('overrides', 'overrides.c', dependencies: overrides_deps))
-supervisor_deps = [overrides_dep, resolver_dep, checks_dep]
+faults_dep = declare_dependency(dependencies: overrides_deps,
+  link_with: static_library('faults', 'faults.c', dependencies: overrides_deps))
+supervisor_deps = [overrides_dep, faults_dep, resolver_dep, checks_dep]
 supervisor_lib = static_library('supervisor', 'commands.c', 'follow.c', 'refusals.c', 'room.c', 'service.c', 'supervisor.c',
   'targets.c', dependencies: supervisor_deps)
 supervisor_dep = declare_dependency(link_with: supervisor_lib, dependencies: supervisor_deps)

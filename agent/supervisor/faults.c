@@ -1,0 +1,60 @@
+// SPDX-License-Identifier: BSD-2-Clause
+#include "agent/supervisor/faults.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "control/base/json_auto.h"
+#include "dataplane/dataplane.h"
+#include "dataplane/library/run_file.h"
+
+static bool is_well_formed(const json_t *all)
+{
+	for (size_t i = 0; i < json_array_size(all); i++)
+		if (!json_text(json_array_get(all, i), "check") || !json_text(json_array_get(all, i), "text"))
+			return false;
+	return json_is_array(all);
+}
+
+json_t *faults_read(const char *run_dir)
+{
+	FILE *file = run_file_open(run_dir ?: DP_RUN_DIR, FAULTS_FILE);
+	json_t *all;
+
+	if (!file)
+		return json_array();
+	all = json_loadf(file, 0, NULL);
+	fclose(file);
+	if (is_well_formed(all))
+		return all;
+	json_decref(all);
+	return json_array();
+}
+
+void faults_add(json_t *all, const struct fault *fault)
+{
+	if (json_array_size(all) >= FAULTS_MAX)
+		return;
+	json_array_append_new(all, json_pack("{ss ss? ss? ss? ss ss?}", "check", fault->check, "service", fault->service, "server",
+					     fault->server, "address", fault->address, "text", fault->text, "cure", fault->cure));
+}
+
+static void print(FILE *file, const void *all)
+{
+	json_dumpf(all, file, JSON_COMPACT);
+	fputc('\n', file);
+}
+
+int faults_write(const char *run_dir, const json_t *all, struct error *error)
+{
+	char path[PATH_MAX];
+
+	if (json_array_size(all))
+		return run_file_write(run_dir, FAULTS_FILE, print, all, error);
+	snprintf(path, sizeof(path), "%s/" FAULTS_FILE, run_dir);
+	if (unlink(path) && errno != ENOENT)
+		return error_set(error, -errno, "cannot remove %s: %s", path, strerror(errno));
+	return 0;
+}
