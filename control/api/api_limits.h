@@ -7,15 +7,16 @@ enum {
 	/* Connections. A connection's memory (its head, and what MHD writes from) is mapped at once
 	 * and used as it is needed: 32 MiB of addresses, a few pages each while they are idle. */
 	API_CONNECTIONS_MAX = 512,
-	API_REFUSED_MAX = 32,  /* besides, to be told that there are too many; others wait */
-	API_REFUSED_MS = 2000, /* for one of these to say something, or to make room */
+	API_REFUSED_MAX = 32,            /* besides, to be told that there are too many; others wait */
+	API_REFUSED_MS = 2000,           /* for one of these to say something, or to make room */
 	API_CONNECTION_BYTES = 64 << 10, /* request line and headers fit in less than this */
-	API_BACKLOG = 65535, /* the kernel's somaxconn is less: where it is full, connects fail */
+	API_BACKLOG = 65535,             /* the kernel's somaxconn is less: where it is full, connects fail */
 
 	/* Over TCP: those that have not shown a certificate yet; one more makes a random one go. */
 	API_ARRIVING_MAX = 32,
 	API_HANDSHAKE_MS = 10000,
 	API_FAREWELL_MS = 5000, /* for a client to take the rest, and to hang up */
+	API_CALLER_BYTES = 128, /* of a certificate's common name and an address, with the NUL */
 
 	/* Seconds. The same bound for: the next head on an idle connection, the whole of a body
 	 * that is buffered, and a plain reply of which the client takes nothing. */
@@ -29,7 +30,7 @@ enum {
 	API_BODY_BYTES_MAX = 4 << 20, /* a config's data takes 1000 KiB, base 64 4/3 of it */
 	API_BODY_DEPTH_MAX = 64,
 	API_PARSED_AT_ONCE_BYTES_MAX = 128 << 10, /* JSON; larger ones go to the thread pool */
-	API_PASSED_OVER_BYTES_MAX = 1 << 20, /* of a body whose answer is certain; then it is cut */
+	API_PASSED_OVER_BYTES_MAX = 1 << 20,      /* of a body whose answer is certain; then it is cut */
 	/* The same for endpoints that are not implemented. Clients listen when they have sent all:
 	 * the context of a build, a container's files. */
 	API_UNWANTED_BYTES_MAX = 1 << 30,

@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "control/api/api_limits.h"
+#include "control/api/caller.h"
 #include "control/api/listen.h"
 #include "control/api/path.h"
 #include "control/api/request.h"
@@ -69,6 +70,7 @@ struct api_server {
 	bool stopping;
 	struct link connections; /* struct connection */
 	struct link requests;    /* struct api_request */
+	struct link announced;   /* struct connection: from remote, and MHD has not taken it yet */
 	bool is_full;            /* and the log says so */
 	struct api_counters counters;
 	void (*on_stopped)(void *argument);
@@ -84,6 +86,7 @@ struct connection {
 	bool untimed;      /* MHD's timeout was taken off, for a stream */
 	bool surplus;      /* there were API_CONNECTIONS_MAX when it came */
 	uint64_t since_ms; /* that it is the client's turn */
+	struct api_caller caller;
 };
 
 enum request_phase {
@@ -107,6 +110,7 @@ struct api_request {
 	size_t passed_over; /* of a body that came after the answer */
 	struct watch *watch;
 
+	struct api_caller caller; /* a copy, because a request may outlive its connection */
 	char *target; /* the path, unescaped in place, and its query */
 	const char *method;
 	struct api_path path;

@@ -189,6 +189,7 @@ static void stream_ready(void *owner, const struct tls_identity *peer)
 {
 	struct client *client = owner;
 	const struct api_remote_events events = client->remote->events;
+	struct api_caller caller;
 	int ends[2];
 
 	(void)peer;
@@ -208,7 +209,8 @@ static void stream_ready(void *owner, const struct tls_identity *peer)
 		return;
 	}
 	uv_read_start((uv_stream_t *)&client->pipe, lend_buffer, pipe_read);
-	events.came(events.context, ends[1]);
+	api_caller_of_certificate(stream_certificate(client->stream), &client->address, &caller);
+	events.came(events.context, ends[1], &caller);
 }
 
 static int somebody_came(void *owner, uv_stream_t *listener)

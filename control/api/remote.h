@@ -12,6 +12,7 @@
  */
 #include <uv.h>
 
+#include "control/api/caller.h"
 #include "lbtables/error.h"
 
 /* PEM texts. */
@@ -24,7 +25,7 @@ struct api_tcp {
 struct api_remote;
 
 struct api_remote_events {
-	void (*came)(void *context, int fd); /* takes the descriptor */
+	void (*came)(void *context, int fd, const struct api_caller *caller); /* takes the descriptor */
 	void (*refused)(void *context, const char *who, const char *why);
 	void *context;
 };

@@ -42,6 +42,7 @@ void *api_request_open(void *context, const char *uri, struct MHD_Connection *mh
 	request->server = server;
 	request->mhd = mhd;
 	request->connection = connection;
+	request->caller = connection->caller;
 	if (connection->untimed)
 		MHD_set_connection_option(mhd, MHD_CONNECTION_OPTION_TIMEOUT,
 					  server->config.timeout_s);
@@ -404,6 +405,11 @@ const char *api_request_method(const struct api_request *request)
 const char *api_request_pattern(const struct api_request *request)
 {
 	return request->route->pattern;
+}
+
+const char *api_request_caller(const struct api_request *request)
+{
+	return request->caller.name;
 }
 
 const char *api_request_param(const struct api_request *request, const char *name)

@@ -86,6 +86,10 @@ static void free_server(struct api_server *server)
 	void (*on_stopped)(void *) = server->on_stopped;
 	void *argument = server->argument;
 
+	for (struct link *item = server->announced.next, *next; item != &server->announced; item = next) {
+		next = item->next;
+		free(item);
+	}
 	free(server->tables);
 	free(server->where);
 	free(server);
@@ -190,11 +194,38 @@ static void has_filled_up(struct api_server *server)
 			       API_REFUSED_MS / API_SWEEP_PART);
 }
 
+/* NULL: there is none with this descriptor. */
+static struct connection *take_announced(struct api_server *server, int fd)
+{
+	for (struct link *item = server->announced.next; item != &server->announced; item = item->next) {
+		struct connection *connection = (struct connection *)item;
+
+		if (connection->fd != fd)
+			continue;
+		link_remove(item);
+		return connection;
+	}
+	return NULL;
+}
+
+/* With its caller. Whoever came over TLS is never asked of the socket pair, whose other end is the daemon. */
+static struct connection *identify(struct api_server *server, int fd)
+{
+	struct connection *connection;
+
+	if (server->listener.fd < 0)
+		return take_announced(server, fd);
+	connection = calloc(1, sizeof(*connection));
+	if (connection)
+		api_caller_of_socket(fd, &connection->caller);
+	return connection;
+}
+
 static void connection_opened(struct api_server *server, struct MHD_Connection *mhd, void **slot)
 {
 	const union MHD_ConnectionInfo *info =
 	    MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD);
-	struct connection *connection = calloc(1, sizeof(*connection));
+	struct connection *connection = identify(server, info->connect_fd);
 	const uint64_t period_ms = server->config.timeout_s * UINT64_C(1000) / API_SWEEP_PART;
 
 	*slot = connection;
@@ -331,6 +362,7 @@ static struct api_server *create(uv_loop_t *loop, const struct api_config *confi
 	server->where = strdup(config->path ? config->path : config->tcp->address);
 	link_init(&server->connections);
 	link_init(&server->requests);
+	link_init(&server->announced);
 	set_defaults(&server->config);
 	if (server->where && set_tables(server))
 		return server;
@@ -340,12 +372,21 @@ static struct api_server *create(uv_loop_t *loop, const struct api_config *confi
 }
 
 /* Over TCP, with a certificate. */
-static void on_remote(void *context, int fd)
+static void on_remote(void *context, int fd, const struct api_caller *caller)
 {
 	static const struct sockaddr nowhere = {.sa_family = AF_UNIX};
 	struct api_server *server = context;
+	struct connection *connection = calloc(1, sizeof(*connection));
 
-	/* Closes it where there is no room. */
+	free(take_announced(server, fd)); /* MHD has closed an earlier one of this number, without a word */
+	if (!connection) {
+		close(fd);
+		return;
+	}
+	connection->fd = fd;
+	connection->caller = *caller;
+	link_add(&server->announced, &connection->link);
+	/* MHD takes it now or in its next run, as its version has it, and closes it where there is no room. */
 	MHD_add_connection(server->daemon, fd, &nowhere, sizeof(nowhere.sa_family));
 	api_server_wake(server);
 }

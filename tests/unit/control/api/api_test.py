@@ -136,6 +136,10 @@ class RequestTest(ApiTest):
             ["x", "1"], ["names", "a"], ["names", "b c d"], ["all", "True"], ["e", ""]]})
         self.assertEqual(toy.json("/toy/echo/x")[1]["Minor"], 52)
 
+    def test_the_caller_is_the_sockets_user(self):
+        user = f"uid {os.geteuid()}" if os.geteuid() else "root"
+        self.assertEqual(self.start().json("/toy/caller"), (200, {"Caller": user}))
+
     def test_long_query(self):
         toy = self.start()
         self.assertEqual(toy.json("/toy/echo/x?filters=%7B%7D&u=" + "y" * 30000)[0], 200)

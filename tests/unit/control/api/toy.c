@@ -94,6 +94,12 @@ static void handle_echo(struct api_request *request, void *context)
 				 "Query", pairs, "Minor", (int)version.minor, "Body", (int)size));
 }
 
+static void handle_caller(struct api_request *request, void *context)
+{
+	(void)context;
+	api_reply_json(request, 200, json_pack("{ss}", "Caller", api_request_caller(request)));
+}
+
 static void handle_json(struct api_request *request, void *context)
 {
 	struct error error;
@@ -472,6 +478,7 @@ static const struct api_route routes[] = {
     {"GET", "/toy/spin", "spin", handle_spin, 0},
     {"GET", "/toy/broken", "broken", handle_broken, 0},
     {"GET", "/toy/counters", "counters", handle_counters, 0},
+    {"GET", "/toy/caller", "caller", handle_caller, 0},
     {"POST", "/toy/json", "json", handle_json, API_ROUTE_JSON},
     {"POST", "/toy/stale", "stale", handle_stale, 0},
     {"POST", "/toy/stop", "stop", handle_stop, 0},
