@@ -1,4 +1,5 @@
 # From the ground floor up. Up to worker/, nothing knows of the cluster's store; worker/ is told what to do by messages.
+subdir('command')
 subdir('network')
 subdir('checks')
 subdir('dns')

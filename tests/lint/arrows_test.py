@@ -23,7 +23,7 @@ FLOORS = """
     agent/container agent/mesh
     agent/log agent/checks agent/resolver
     agent/oci agent/dns
-    agent/image agent/network
+    agent/image agent/network agent/command
     dataplane
     bpf
     control/engine/cluster

@@ -1,0 +1,1 @@
+# The command line's frame, which `fairlead` and `fairlead-balancer` share.
