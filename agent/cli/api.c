@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/cli/tls.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "lbtables/array.h"
@@ -15,11 +16,14 @@
 #define API_VERSION "1.50"
 #define API_HOST    "http://api.fairlead.localhost"
 
-enum { REPLY_MAX = 256 << 20 };
+enum { REPLY_MAX = 256 << 20, CONNECT_MS = 10000 };
 
 struct api {
 	CURL *curl;
-	char *host, *base; /* as it was given; what paths are appended to */
+	char said[CURL_ERROR_SIZE];
+	const struct endpoint *endpoint;
+	const char *socket_path; /* NULL: TCP */
+	char *base;              /* what paths are appended to */
 	char version[16];
 	char *text; /* the last answer */
 	size_t size;
@@ -28,21 +32,29 @@ struct api {
 	const struct api_stream *stream; /* while one runs */
 };
 
-struct api *api_open(const char *host)
+/* What follows the scheme; NULL: the host has another. */
+static const char *after_scheme(const struct endpoint *endpoint, const char *scheme)
 {
+	return strncmp(endpoint->host, scheme, strlen(scheme)) ? NULL : endpoint->host + strlen(scheme);
+}
+
+struct api *api_open(const struct endpoint *endpoint)
+{
+	const char *address = after_scheme(endpoint, "tcp://");
 	struct api *api = calloc(1, sizeof(*api));
 
 	if (!api)
 		return NULL;
 	api->curl = curl_easy_init();
-	api->host = strdup(host);
-	if (!strncmp(host, "tcp://", 6)) {
-		if (asprintf(&api->base, "http://%s", host + 6) < 0)
+	api->endpoint = endpoint;
+	api->socket_path = after_scheme(endpoint, "unix://");
+	if (address) {
+		if (asprintf(&api->base, "%s://%s", endpoint->has_tls ? "https" : "http", address) < 0)
 			api->base = NULL;
 	} else {
 		api->base = strdup(API_HOST);
 	}
-	if (api->curl && api->host && api->base)
+	if (api->curl && api->base)
 		return api;
 	api_close(api);
 	return NULL;
@@ -50,7 +62,7 @@ struct api *api_open(const char *host)
 
 struct api *api_open_again(const struct api *api)
 {
-	struct api *again = api_open(api->host);
+	struct api *again = api_open(api->endpoint);
 
 	if (again)
 		memcpy(again->version, api->version, sizeof(again->version));
@@ -63,7 +75,6 @@ void api_close(struct api *api)
 		return;
 	if (api->curl)
 		curl_easy_cleanup(api->curl);
-	free(api->host);
 	free(api->base);
 	free(api->text);
 	free(api->error);
@@ -161,18 +172,40 @@ static size_t receive(char *data, size_t one, size_t count, void *user)
 	return size <= REPLY_MAX - api->size && array_add_bytes(&api->text, &api->size, data, size) ? size : 0;
 }
 
+static bool has_connected(const struct api *api)
+{
+	curl_off_t microseconds = 0;
+
+	curl_easy_getinfo(api->curl, CURLINFO_PRETRANSFER_TIME_T, &microseconds);
+	return microseconds > 0;
+}
+
+static int fail_to_transfer(struct api *api, CURLcode result)
+{
+	const struct endpoint *endpoint = api->endpoint;
+	struct error error;
+
+	if (result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST)
+		return fail(api, -ECONNREFUSED, "Cannot connect to the Docker daemon at %s. Is the docker daemon running?",
+			    endpoint->host);
+	if (result == CURLE_URL_MALFORMAT)
+		return fail(api, -EINVAL, "%s is no daemon's address; write tcp://HOST:PORT, and an IPv6 address in brackets",
+			    endpoint->host);
+	if (result == CURLE_OPERATION_TIMEDOUT && !api->socket_path && !has_connected(api))
+		return fail(api, -ETIMEDOUT, "%s does not answer%s; check the address, the port and the firewalls on the way",
+			    endpoint->host, endpoint->has_tls ? " in TLS" : "");
+	if (endpoint->has_tls && tls_explain(endpoint, api->curl, result, api->said, &error))
+		return fail(api, error.code, "%s", error.message);
+	return fail(api, -EIO, "error during connect: %s", curl_easy_strerror(result));
+}
+
 static int check(struct api *api, CURLcode result)
 {
 	AUTO_JSON json_t *reply = NULL;
 
 	curl_easy_getinfo(api->curl, CURLINFO_RESPONSE_CODE, &api->status);
-	if (result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST)
-		return fail(
-		    api, -ECONNREFUSED,
-		    "Cannot connect to the Docker daemon at %s. Is the docker daemon running?",
-		    api->host);
 	if (result != CURLE_OK && !(api->stream && result == CURLE_WRITE_ERROR))
-		return fail(api, -EIO, "error during connect: %s", curl_easy_strerror(result));
+		return fail_to_transfer(api, result);
 	if (api->status < 400)
 		return 0;
 	reply = json_loads(api->text ?: "", 0, NULL);
@@ -201,6 +234,14 @@ static size_t take_header(char *data, size_t one, size_t count, void *user)
 	return size;
 }
 
+static void set_tcp_options(const struct api *api)
+{
+	curl_easy_setopt(api->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
+	curl_easy_setopt(api->curl, CURLOPT_TCP_KEEPALIVE, 1L); /* a stream may be silent for hours */
+	if (api->endpoint->has_tls)
+		tls_set_options(api->endpoint, api->curl);
+}
+
 static int perform(struct api *api, const char *method, const char *url, const char *body,
 		   const struct api_stream *stream)
 {
@@ -212,8 +253,11 @@ static int perform(struct api *api, const char *method, const char *url, const c
 	api->size = 0;
 	api->stream = stream;
 	curl_easy_reset(api->curl);
-	if (!strncmp(api->host, "unix://", 7))
-		curl_easy_setopt(api->curl, CURLOPT_UNIX_SOCKET_PATH, api->host + 7);
+	if (api->socket_path)
+		curl_easy_setopt(api->curl, CURLOPT_UNIX_SOCKET_PATH, api->socket_path);
+	else
+		set_tcp_options(api);
+	curl_easy_setopt(api->curl, CURLOPT_ERRORBUFFER, api->said);
 	curl_easy_setopt(api->curl, CURLOPT_URL, url);
 	curl_easy_setopt(api->curl, CURLOPT_USERAGENT, "Fairlead/" FL_VERSION " (linux)");
 	curl_easy_setopt(api->curl, CURLOPT_WRITEFUNCTION, receive);
@@ -253,6 +297,27 @@ static unsigned int minor(const char *version)
 	return strncmp(version, "1.", 2) ? 0 : (unsigned int)strtoul(version + 2, NULL, 10);
 }
 
+static int check_endpoint(struct api *api)
+{
+	const struct endpoint *endpoint = api->endpoint;
+	struct error error;
+
+	if (!api->socket_path && !after_scheme(endpoint, "tcp://"))
+		return fail(api, -EINVAL, "%s is no daemon's address; write unix://PATH or tcp://HOST:PORT", endpoint->host);
+	if (endpoint->has_tls && tls_check_files(endpoint, &error))
+		return fail(api, error.code, "%s", error.message);
+	return 0;
+}
+
+/* Whether the port has refused a ping because it was plain. The reason is in the body, which HEAD does not get. */
+static bool wants_tls(struct api *api, const char *ping_url)
+{
+	if (api->status != 400 || api->socket_path || api->endpoint->has_tls)
+		return false;
+	perform(api, "GET", ping_url, NULL, NULL);
+	return strstr(api_text(api, NULL), "HTTPS");
+}
+
 /* A server that does not say its version is an old one: 1.24, as docker has it. */
 static int agree(struct api *api)
 {
@@ -261,6 +326,9 @@ static int agree(struct api *api)
 
 	if (*api->version)
 		return 0;
+	code = check_endpoint(api);
+	if (code)
+		return code;
 	if (asprintf(&url, "%s/_ping", api->base) < 0) {
 		url = NULL;
 		return fail(api, -ENOMEM, "out of memory");
@@ -268,6 +336,8 @@ static int agree(struct api *api)
 	code = perform(api, "HEAD", url, NULL, NULL);
 	if (code && code != -EPROTO)
 		return code;
+	if (wants_tls(api, url))
+		return fail(api, -EACCES, "%s speaks only TLS; add --tlsverify, or set DOCKER_TLS_VERIFY=1", api->endpoint->host);
 	if (!*api->version)
 		strcpy(api->version, "1.24");
 	if (minor(api->version) > minor(API_VERSION))

@@ -2,7 +2,7 @@
 #ifndef FL_AGENT_CLI_API_H
 #define FL_AGENT_CLI_API_H
 /*
- * Requests to an Engine API, over a unix socket or TCP. The version is agreed on with the first
+ * Requests to an Engine API, over a unix socket, TCP or TLS. The version is agreed on with the first
  * one: the newest that both sides know.
  *
  * What a request takes (query, body) is taken over: pass new references, or NULL. A path comes in
@@ -12,10 +12,12 @@
 #include <stddef.h>
 #include <stdio.h>
 
+#include "agent/cli/endpoint.h"
+
 struct api;
 
-/* host: "unix:///run/x.sock" or "tcp://10.0.0.1:2375". NULL: no memory. */
-struct api *api_open(const char *host);
+/* Borrows the endpoint. NULL: no memory. */
+struct api *api_open(const struct endpoint *endpoint);
 /* Another connection to the same server, for requests while a stream of the first one runs. */
 struct api *api_open_again(const struct api *api);
 void api_set_timeout(struct api *api, long ms); /* for each request; 0, as at first: none */

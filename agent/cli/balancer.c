@@ -222,9 +222,9 @@ static int list(struct cli *cli)
 	return puts("") < 0;
 }
 
-void balancer_print_cluster(const char *host, const char *service)
+void balancer_print_cluster(const struct endpoint *endpoint, const char *service)
 {
-	const struct cli cli = {.api = api_open(host)};
+	const struct cli cli = {.api = api_open(endpoint)};
 	AUTO_JSON json_t *rows = NULL;
 
 	fflush(stdout);
@@ -238,9 +238,9 @@ void balancer_print_cluster(const char *host, const char *service)
 	api_close(cli.api);
 }
 
-void balancer_print_scaling(const char *host, const char *service)
+void balancer_print_scaling(const struct endpoint *endpoint, const char *service)
 {
-	struct api *api = api_open(host);
+	struct api *api = api_open(endpoint);
 	AUTO_JSON json_t *all = NULL;
 	const json_t *item;
 	size_t i;

@@ -14,6 +14,7 @@
 #include "agent/cli/flags.h"
 
 struct api;
+struct endpoint;
 
 struct cli {
 	const char *program; /* "fairlead", or "docker" if it is called so */
@@ -22,8 +23,8 @@ struct cli {
 	char **args;
 	size_t arg_count;
 	struct api *api;
-	const char *host; /* "unix:///run/fairlead/fairlead.sock" */
-	bool terminal;    /* stdout is one */
+	const struct endpoint *endpoint;
+	bool terminal; /* stdout is one */
 };
 
 struct command {

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/cli/balancer.h"
+#include "agent/cli/endpoint.h"
 
 static const struct {
 	const char *name, *about;
@@ -128,7 +129,8 @@ void help_all(const char *program, FILE *out)
 {
 	fprintf(out, "Usage:  %s [OPTIONS] COMMAND\n\nCluster commands, as in docker:\n", program);
 	list_commands(false, out);
-	fputs("  -H, --host string   Socket of the daemon (FAIRLEAD_HOST, DOCKER_HOST)\n\nMesh files and servers:\n", out);
+	fputs(endpoint_usage, out);
+	fputs("\nMesh files and servers:\n", out);
 	list_commands(true, out);
 	fprintf(out, "Run '%s COMMAND --help' for more information on a command.\n", program);
 }

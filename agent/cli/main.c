@@ -16,15 +16,6 @@
 #include "agent/static/control.h"
 #include "dataplane/dataplane.h"
 
-#define HOST_STANDARD "unix:///run/fairlead/fairlead.sock"
-
-static const char *host_of_environment(void)
-{
-	const char *own = getenv("FAIRLEAD_HOST"), *docker = getenv("DOCKER_HOST");
-
-	return own && *own ? own : docker && *docker ? docker : HOST_STANDARD;
-}
-
 /* Docker's words for a wrong number of arguments. */
 static int refuse_arguments(const struct cli *cli)
 {
@@ -79,13 +70,13 @@ static int run(struct cli *cli, int argc, char **argv)
 	if (count < command->args_min ||
 	    (command->args_max != ARGS_MANY && count > command->args_max))
 		return refuse_arguments(cli);
-	if (!strcmp(cli->host, HOST_STANDARD) && strncmp(command->name, "import", strlen("import")) != 0 &&
-	    access(strstr(HOST_STANDARD, DP_RUN_DIR), F_OK) && control_is_listening(DP_RUN_DIR))
+	if (endpoint_is_standard(cli->endpoint) && strncmp(command->name, "import", strlen("import")) != 0 &&
+	    access(strstr(ENDPOINT_STANDARD, DP_RUN_DIR), F_OK) && control_is_listening(DP_RUN_DIR))
 		return strcmp(command->name, "version")
 			   ? cli_fail(cli, "`%s` needs a cluster, and this node runs in static mode; see `fairlead services`",
 				      command->name)
 			   : puts("fairlead " FL_VERSION " (static mode)") < 0;
-	cli->api = api_open(cli->host);
+	cli->api = api_open(cli->endpoint);
 	if (!cli->api)
 		return cli_fail(cli, "out of memory");
 	code = command->run(cli);
@@ -149,8 +140,8 @@ static bool means_cluster(const struct cli *cli, char **argv)
 {
 	return !find_option(argv, "--run-dir") && !find_option(argv, "--pin-dir") && !find_option(argv, "--local") &&
 	       !control_is_listening(DP_RUN_DIR) &&
-	       (find_option(argv, "--help") || strcmp(cli->host, HOST_STANDARD) != 0 ||
-		!access(strstr(HOST_STANDARD, DP_RUN_DIR), F_OK));
+	       (find_option(argv, "--help") || !endpoint_is_standard(cli->endpoint) ||
+		!access(strstr(ENDPOINT_STANDARD, DP_RUN_DIR), F_OK));
 }
 
 /* `backends` and `services`: this node's tables, and then what only the cluster knows. */
@@ -162,7 +153,7 @@ static int list_both(const struct cli *cli, const struct local_view_program *pro
 	const int status = local_view_run(program, argc, argv);
 
 	if (asks && !status)
-		(lists_services ? balancer_print_scaling : balancer_print_cluster)(cli->host, service);
+		(lists_services ? balancer_print_scaling : balancer_print_cluster)(cli->endpoint, service);
 	return status;
 }
 
@@ -170,16 +161,16 @@ int main(int argc, char **argv)
 {
 	static const struct local_view_program program = {"fairlead", local_view_usage, task_view_run};
 	const char *slash = strrchr(argv[0], '/');
-	struct cli cli = {.host = host_of_environment(), .terminal = isatty(STDOUT_FILENO)};
-	int next = 1;
+	static struct endpoint endpoint;
+	struct cli cli = {.endpoint = &endpoint, .terminal = isatty(STDOUT_FILENO)};
+	struct error error;
+	const int next = endpoint_parse(argc, argv, &endpoint, &error);
 
 	cli.program = strcmp(slash ? slash + 1 : argv[0], "docker") ? "fairlead" : "docker";
 	signal(SIGPIPE, SIG_IGN);
-	if (next + 1 < argc && (!strcmp(argv[next], "-H") || !strcmp(argv[next], "--host"))) {
-		cli.host = argv[next + 1];
-		next += 2;
-	} else if (next < argc && !strncmp(argv[next], "--host=", 7)) {
-		cli.host = argv[next++] + 7;
+	if (next < 0) {
+		fprintf(stderr, "%s\n\nRun '%s --help' for more information\n", error.message, cli.program);
+		return 125;
 	}
 	if (next == argc || !strcmp(argv[next], "--help") || !strcmp(argv[next], "help"))
 		return help(&cli, next + 1 < argc ? argv[next + 1] : NULL);
