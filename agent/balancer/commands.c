@@ -2,34 +2,34 @@
 #include "agent/balancer/commands.h"
 
 #include <errno.h>
-#include <getopt.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <string.h>
 
+#include "agent/show/local_view.h"
 #include "agent/static/control.h"
 #include "agent/static/difference.h"
 #include "agent/static/mesh_file.h"
 #include "agent/supervisor/overrides.h"
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
-#include "control/base/duration.h"
 #include "control/base/json_auto.h"
 #include "control/base/json_file.h"
 
-#define BACKEND_HELP                                                                                         \
-	"\nBACKEND is its ADDRESS or name, maybe with :PORT. Without SERVICE it is meant in all services.\n" \
-	"The change applies to this node. It lasts until a reboot, or until the mesh file changes the\n"     \
-	"same key.\n"
+#define SERVER_HELP                                                                                      \
+	"SERVER is a backend's address or name, maybe with :PORT. Without SERVICE it is meant in all\n"  \
+	"services. In a cluster the change reaches all nodes. In static mode, and with --local, which\n" \
+	"needs no leader, it applies to this node. It ends when the mesh file changes the same key."
+
+#define WARNING "\nwarning: "
 
 enum { POLL_US = 250000 };
 
-struct call {
-	const char *run_dir, *file;
-	const char **words;
+/* For the control socket. */
+struct request {
+	const char *run_dir;
+	const char *words[CONTROL_WORDS_MAX];
 	size_t count;
-	bool waits, is_dry_run;
-	int64_t timeout_ns;
 };
 
 int balancer_read_file(const char *path, json_t **file, struct error *error)
@@ -52,6 +52,26 @@ void balancer_print_changes(const json_t *lines)
 	fflush(stdout);
 }
 
+int balancer_print_reply(const struct cli *cli, json_t *reply)
+{
+	const json_t *warning;
+	int status = 0;
+	size_t i;
+
+	if (cli->json)
+		status = cli_print_json(json_incref(reply));
+	else
+		balancer_print_changes(json_object_get(reply, "changes"));
+	json_array_foreach (json_object_get(reply, "warnings"), i, warning)
+		fprintf(stderr, "warning: %s\n", json_string_value(warning));
+	return status;
+}
+
+bool balancer_waits(const struct cli *cli)
+{
+	return cli_true(cli, "wait") || cli_given(cli, "timeout");
+}
+
 int balancer_await_idle(int (*count)(void *context, uint64_t *open, struct error *error), void *context, int64_t timeout_ns,
 			struct error *error)
 {
@@ -68,23 +88,82 @@ int balancer_await_idle(int (*count)(void *context, uint64_t *open, struct error
 		    : 0;
 }
 
+static int fail(const struct cli *cli, const struct error *error)
+{
+	return cli_fail(cli, "%s: %s", cli->program, error->message);
+}
+
 static int count_connections(void *context, uint64_t *open, struct error *error)
 {
-	const struct call *call = context;
-	const int err = control_ask(call->run_dir, call->words, call->count, error);
+	const struct request *request = context;
+	const int err = control_ask(request->run_dir, request->words, request->count, error);
 
 	*open = strtoull(error->message, NULL, 10);
 	return err;
 }
 
-static int ask(struct call *call, struct error *error)
+/* The daemon answers in one text (control_warn). Its JSON has the form of the cluster's. */
+static int print_answer(const struct cli *cli, const char *text)
 {
-	if (control_ask(call->run_dir, call->words, call->count, error))
-		return error->code;
-	puts(error->message);
-	fflush(stdout);
-	call->words[0] = "connections";
-	return call->waits ? balancer_await_idle(count_connections, call, call->timeout_ns, error) : 0;
+	const char *warning = strstr(text, WARNING);
+	json_t *warnings;
+
+	if (!cli->json)
+		return puts(text) < 0 || fflush(stdout);
+	warnings = json_pack("[s*]", warning ? warning + strlen(WARNING) : NULL);
+	return cli_print_json(
+	    json_pack("{s[s%] so}", "changes", text, warning ? (size_t)(warning - text) : strlen(text), "warnings", warnings));
+}
+
+static bool is_in_cluster(const struct cli *cli)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/fairlead.sock", cli->run_dir);
+	return !control_is_listening(cli->run_dir) && !access(path, F_OK);
+}
+
+static int ask(const struct cli *cli, const char *run_dir)
+{
+	struct request request = {.run_dir = run_dir, .words = {cli->command->name}, .count = 1};
+	struct error answer = {0};
+	int status;
+
+	for (size_t i = 0; i < cli->arg_count; i++)
+		request.words[request.count++] = cli->args[i];
+	if (control_ask(run_dir, request.words, request.count, &answer))
+		return fail(cli, &answer);
+	status = print_answer(cli, answer.message);
+	if (!balancer_waits(cli))
+		return status;
+	request.words[0] = "connections";
+	if (balancer_await_idle(count_connections, &request, cli_number(cli, "timeout"), &answer))
+		return fail(cli, &answer);
+	return status;
+}
+
+static int override(struct cli *cli)
+{
+	char director[PATH_MAX];
+
+	snprintf(director, sizeof(director), "%s/" DP_DIRECTOR_DIR, cli->run_dir);
+	if (!cli_true(cli, "local") || !control_is_listening(director))
+		return ask(cli, cli->run_dir);
+	if (balancer_waits(cli))
+		return cli_fail(cli,
+				"%s: --local cannot wait, because other nodes still send connections; see ACTIVE in: %s backends",
+				cli->program, cli->program);
+	return ask(cli, director);
+}
+
+static int reload(struct cli *cli)
+{
+	if (is_in_cluster(cli))
+		return cli_fail(cli,
+				"%s: this node runs in cluster mode, which has no mesh file to reload; change all nodes with "
+				"`fairlead apply -f FILE`. For this node's access rules, run `systemctl reload fairleadd`",
+				cli->program);
+	return ask(cli, cli->run_dir);
 }
 
 static int read_running(const char *run_dir, json_t **file, struct overrides *overrides, struct error *error)
@@ -101,123 +180,86 @@ static int read_running(const char *run_dir, json_t **file, struct overrides *ov
 	return 0;
 }
 
-static int export(struct call *call, struct error *error)
+static int export(struct cli *cli)
 {
 	__attribute__((cleanup(overrides_free))) struct overrides overrides = {0};
 	AUTO_JSON json_t *file = NULL;
+	struct error error = {0};
 
-	if (read_running(call->run_dir, &file, &overrides, error))
-		return error->code;
+	if (read_running(cli->run_dir, &file, &overrides, &error))
+		return fail(cli, &error);
 	mesh_print(file, stdout);
-	return fflush(stdout) || ferror(stdout) ? error_set(error, -EIO, "cannot write the mesh file: %s", strerror(errno)) : 0;
+	if (fflush(stdout) || ferror(stdout))
+		return cli_fail(cli, "%s: cannot write the mesh file: %s", cli->program, strerror(errno));
+	return 0;
 }
 
-static int compare(struct call *call, struct error *error)
+static int find_difference(const struct cli *cli, json_t **lines, struct error *error)
 {
 	__attribute__((cleanup(overrides_free))) struct overrides overrides = {0};
-	AUTO_JSON json_t *running = NULL, *file = NULL, *lines = NULL;
+	AUTO_JSON json_t *running = NULL, *file = NULL;
+	const char *path = cli_text(cli, "file");
 	AUTO_FREE char *text = NULL;
 	struct mesh *mesh;
 	struct error node;
 
-	if (read_running(call->run_dir, &running, &overrides, error) || balancer_read_file(call->file, &file, error))
+	if (read_running(cli->run_dir, &running, &overrides, error) || balancer_read_file(path, &file, error))
 		return error->code;
-	if (!call->is_dry_run)
+	if (!cli_true(cli, "dry-run"))
 		return error_set(error, -EINVAL,
 				 "static mode runs the file that it was started with; "
 				 "replace that one and run `fairlead reload`, or add --dry-run");
-	if (control_ask(call->run_dir, (const char *[]){"node"}, 1, &node))
+	if (control_ask(cli->run_dir, (const char *[]){"node"}, 1, &node))
 		return error_set(error, node.code, "%s", node.message);
 	text = json_dumps(file, JSON_ENCODE_ANY);
-	if (mesh_parse(text ?: "", strlen(text ?: ""), call->file, *node.message ? node.message : NULL, NULL, &mesh, error))
+	if (mesh_parse(text ?: "", strlen(text ?: ""), path, *node.message ? node.message : NULL, NULL, &mesh, error))
 		return error->code;
 	overrides_apply(&overrides, mesh);
 	mesh_free(mesh);
 	overrides_export(&overrides, file);
-	lines = mesh_difference(running, file);
-	balancer_print_changes(lines);
+	*lines = mesh_difference(running, file);
 	return 0;
 }
 
-static const struct command {
-	const char *name, *arguments, *options; /* the last: their letters */
-	int least, most;
-	int (*run)(struct call *call, struct error *error);
-	const char *help;
-} commands[] = {
-    {"drain", " [SERVICE] BACKEND [--wait] [--timeout TIME]", "lwt", 1, 2, ask,
-     "Sends no new connections to a backend. Open ones continue; --wait returns when they have ended.\n" BACKEND_HELP},
-    {"enable", " [SERVICE] BACKEND", "l", 1, 2, ask,
-     "Lets a backend take new connections, if its health check passes.\n" BACKEND_HELP},
-    {"weight", " [SERVICE] BACKEND N", "l", 2, 3, ask, "Sets a backend's weight.\n" BACKEND_HELP},
-    {"reload", "", "", 0, 0, ask, "Checks the mesh file and applies it. A file with an error changes nothing.\n"},
-    {"export", "", "", 0, 0, export, "Prints the running mesh file, with the changes of drain, enable and weight.\n"},
-    {"apply", " -f FILE --dry-run", "fd", 0, 0, compare,
-     "Prints what a reload of that file would change. In a cluster, it applies the file to all nodes.\n"},
+static int compare(struct cli *cli)
+{
+	AUTO_JSON json_t *reply = NULL;
+	struct error error = {0};
+	json_t *lines = NULL;
+
+	if (find_difference(cli, &lines, &error))
+		return fail(cli, &error);
+	reply = json_pack("{so s[]}", "changes", lines, "warnings");
+	return balancer_print_reply(cli, reply);
+}
+
+static const struct flag apply_flags[] = {
+    {"file", 'f', &flag_path, "The mesh file, or - for the standard input"},
+    {"dry-run", 0, &flag_bool, "Check it and print the difference, but change nothing"},
+    {0},
+};
+static const struct flag drain_flags[] = {
+    {"wait", 0, &flag_bool, "Return when it has no open connection"},
+    {"timeout", 0, &flag_duration_positive, "The same, but fail after this time"},
+    {0},
 };
 
-/* The options may stand before the command. */
-static const struct command *find(int argc, char **argv)
-{
-	int at = 1;
+static const struct command commands[] = {
+    {"apply", "-f FILE", "Apply a mesh file to a cluster, or print what it would change", NULL, apply_flags, .on_node = compare,
+     .details = "Static mode runs the file that it was started with. There, apply needs --dry-run, and prints\n"
+		"what a reload of that file would change.",
+     .example = "apply -f mesh.json --dry-run"},
+    {"reload", "", "Check static mode's mesh file and apply it", .on_node = reload,
+     .details = "It also reads the access rules. A file with an error changes nothing.", .example = "reload"},
+    {"export", "", "Print the running configuration as a mesh file", .on_node = export,
+     .details = "The file has the changes of drain, enable and weight.", .example = "export > running.json"},
+    {"drain", "[SERVICE] SERVER", "Send a server no new connections; its open ones go on", NULL, drain_flags, 1, 2,
+     .on_node = override, .details = SERVER_HELP, .example = "drain web 10.99.0.12 --timeout 5m", .also = "server drain"},
+    {"enable", "[SERVICE] SERVER", "Send a server new connections again, if its check passes", NULL, NULL, 1, 2,
+     .on_node = override, .details = SERVER_HELP, .example = "enable web 10.99.0.12", .also = "server enable"},
+    {"weight", "[SERVICE] SERVER N", "Set a server's share of new connections", NULL, NULL, 2, 3, .on_node = override,
+     .details = SERVER_HELP, .example = "weight web 10.99.0.12 3", .also = "server weight"},
+    {0},
+};
 
-	while (at < argc && (!strncmp(argv[at], "--run-dir", 9) || !strncmp(argv[at], "--pin-dir", 9)))
-		at += strchr(argv[at], '=') ? 1 : 2;
-	for (size_t i = 0; at < argc && i < sizeof(commands) / sizeof(commands[0]); i++)
-		if (!strcmp(argv[at], commands[i].name))
-			return &commands[i];
-	return NULL;
-}
-
-bool balancer_is_command(int argc, char **argv)
-{
-	return find(argc, argv);
-}
-
-int balancer_main(const char *program, int argc, char **argv)
-{
-	static const struct option options[] = {
-	    {"run-dir", required_argument, NULL, 'r'},
-	    {"pin-dir", required_argument, NULL, 'p'}, /* unused, but scripts give every command both */
-	    {"local", no_argument, NULL, 'l'},
-	    {"wait", no_argument, NULL, 'w'},
-	    {"timeout", required_argument, NULL, 't'},
-	    {"file", required_argument, NULL, 'f'},
-	    {"dry-run", no_argument, NULL, 'd'},
-	    {"help", no_argument, NULL, 'h'},
-	    {0},
-	};
-	const struct command *command = find(argc, argv);
-	struct call call = {.run_dir = DP_RUN_DIR};
-	struct error error = {0};
-	char director[PATH_MAX];
-	bool is_local = false;
-	int option;
-
-	while ((option = getopt_long(argc, argv, "f:", options, NULL)) == 'r' || option == 'p' ||
-	       (option > 0 && strchr(command->options, option))) {
-		call.run_dir = option == 'r' ? optarg : call.run_dir;
-		call.file = option == 'f' ? optarg : call.file;
-		call.waits |= option == 'w' || option == 't';
-		call.is_dry_run |= option == 'd';
-		is_local |= option == 'l';
-		if (option == 't' && duration_parse(optarg, &call.timeout_ns, &error))
-			break;
-	}
-	if (option != -1 || argc - optind <= command->least || argc - optind > 1 + command->most) {
-		fprintf(option == 'h' ? stdout : stderr, "Usage: %s %s%s [--run-dir DIR]\n\n%s", program, command->name,
-			command->arguments, command->help);
-		return option == 'h' ? 0 : 2;
-	}
-	snprintf(director, sizeof(director), "%s/" DP_DIRECTOR_DIR, call.run_dir);
-	call.run_dir = is_local && control_is_listening(director) ? director : call.run_dir;
-	call.words = (const char **)argv + optind;
-	call.count = (size_t)(argc - optind);
-	if (call.run_dir == director && call.waits)
-		error_set(&error, -EINVAL,
-			  "--local cannot wait, because other nodes still send connections; see ACTIVE in: fairlead backends");
-	else if (!command->run(&call, &error))
-		return 0;
-	fprintf(stderr, "%s: %s\n", program, error.message);
-	return 1;
-}
+const struct command *const balancer_lists[] = {commands, local_view_commands, NULL};

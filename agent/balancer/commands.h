@@ -6,15 +6,18 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "lbtables/error.h"
+#include "agent/command/command.h"
 
-bool balancer_is_command(int argc, char **argv);
-/* Returns the exit status. */
-int balancer_main(const char *program, int argc, char **argv);
+/* The commands that both programs have, for command_table_make. */
+extern const struct command *const balancer_lists[];
 
 /* What the cluster's commands share with them. */
 int balancer_read_file(const char *path, json_t **file, struct error *error);
 void balancer_print_changes(const json_t *lines);
+/* The answer to a change, {"changes": [...], "warnings": [...]}, as lines or as it is. Returns the exit status. */
+int balancer_print_reply(const struct cli *cli, json_t *reply);
+/* Whether `drain` is to wait. */
+bool balancer_waits(const struct cli *cli);
 /* Counts until a backend has no open connection. timeout_ns 0: for ever. */
 int balancer_await_idle(int (*count)(void *context, uint64_t *open, struct error *error), void *context, int64_t timeout_ns,
 			struct error *error);

@@ -9,7 +9,8 @@
 #include <unistd.h>
 
 #include "agent/balancer/commands.h"
-#include "agent/show/local_view.h"
+#include "agent/command/help.h"
+#include "agent/command/line.h"
 #include "agent/static/mode.h"
 #include "control/base/notify.h"
 #include "dataplane/version.h"
@@ -19,36 +20,10 @@ static const char usage[] = "Usage: fairlead-balancer --static FILE [OPTIONS]\n"
 			    "\n"
 			    "Runs a load balancer from a file, or inspects and changes the one that runs. SIGHUP reloads the\n"
 			    "files. SIGTERM stops the daemon, and the data plane keeps forwarding until the command detach.\n"
-			    "The live page needs the package fairlead.\n"
+			    "The live page needs the package fairlead. 'fairlead-balancer COMMAND --help' has a command's\n"
+			    "options and an example.\n"
 			    "\n"
-			    "Options of the daemon:\n" STATIC_MODE_OPTIONS "\n"
-			    "Commands:\n"
-			    "  services          published ports: target, return mode, ring generation and checksum\n"
-			    "  backends          backends and servers: state, health, weight, connections, traffic\n"
-			    "  addresses         announced addresses: holders, routes and conflicts\n"
-			    "  counters          packets by verdict\n"
-			    "  flows             open connections\n"
-			    "  dataplane show    the active driver and hook, and the self-test\n"
-			    "  doctor            test this node, and name what costs speed or safety, with its cure\n"
-			    "  usage             used and total capacity of the tables\n"
-			    "  trace             explain the forwarding decision for one packet: --src ADDRESS:PORT\n"
-			    "                    --dst NODE|ADDRESS:PORT [--udp] [--mid-flow] [--size PAYLOAD]\n"
-			    "  watch             packets and their verdicts, live: [--client ADDRESS[/LENGTH]]\n"
-			    "                    [--server ADDRESS[:PORT]] [--dropped] [--one-in N] (a power of two)\n"
-			    "                    [-w FILE|-] writes pcapng, for tcpdump and Wireshark\n"
-			    "  drain [SERVICE] BACKEND     send a backend no new connections: [--wait]\n"
-			    "  enable [SERVICE] BACKEND    send it new connections again\n"
-			    "  weight [SERVICE] BACKEND N  set its weight\n"
-			    "  export            print the running mesh file\n"
-			    "  apply -f FILE --dry-run     print what a reload of that file would change\n"
-			    "  reload            check the mesh file and apply it\n"
-			    "  detach            detach the data plane from this node\n"
-			    "\n"
-			    "Options of the commands, besides --pin-dir and --run-dir:\n"
-			    "      --service NAME    services, backends, flows, watch: show only this service\n"
-			    "      --limit N         flows, watch: print at most N entries\n"
-			    "      --json            services, backends, counters, flows, dataplane, addresses, doctor:\n"
-			    "                        print JSON\n";
+			    "Options of the daemon:\n" STATIC_MODE_OPTIONS "\n";
 
 static bool has_option(char **argv, const char *name)
 {
@@ -78,25 +53,39 @@ static void become_fairleadd(char **argv)
 	argv[0] = own;
 }
 
+/* Returns the exit status. argv begins after the program's name. */
+static int run_command(int argc, char **argv)
+{
+	static struct command_table table;
+	const char *word;
+	int first;
+
+	command_table_make(&table, balancer_lists, NULL);
+	first = command_table_first_word(&table, argc, argv);
+	word = first < argc ? argv[first] : "";
+	if (!argc || !strcmp(argv[0], "--help") || !strcmp(argv[0], "-h") || !strcmp(argv[0], "help")) {
+		fputs(usage, argc ? stdout : stderr);
+		help_table(&table, argc ? stdout : stderr);
+		return argc ? 0 : EXIT_USAGE;
+	}
+	if (argc == 1 && !strcmp(word, "version"))
+		return printf("fairlead-balancer %s\n", build_version) < 0;
+	if (!strcmp(word, "import")) {
+		fputs("fairlead-balancer: the package fairlead has `fairlead import`, which runs on any machine\n", stderr);
+		return EXIT_USAGE;
+	}
+	return line_main("fairlead-balancer", &table, argc, argv);
+}
+
 int main(int argc, char **argv)
 {
-	static const struct local_view_program program = {.name = "fairlead-balancer", .usage = usage};
+	static char help[] = "--help";
 
 	signal(SIGPIPE, SIG_IGN);
-	if (balancer_is_command(argc, argv))
-		return balancer_main(program.name, argc, argv);
-	if (argc == 2 && !strcmp(argv[1], "version"))
-		return printf("fairlead-balancer %s\n", build_version) < 0;
-	if (argc > 1 && !strcmp(argv[1], "import")) {
-		fputs("fairlead-balancer: the package fairlead has `fairlead import`, which runs on any machine\n", stderr);
-		return 2;
-	}
-	if (argc < 2 || has_option(argv, "--help")) {
-		fputs(usage, argc < 2 ? stderr : stdout);
-		return argc < 2 ? 2 : 0;
-	}
 	if (!has_option(argv, "--static"))
-		return local_view_run(&program, argc, argv);
+		return run_command(argc - 1, argv + 1);
+	if (has_option(argv, help))
+		return run_command(1, (char *[]){help, NULL});
 	if (has_option(argv, "--page-addr"))
 		become_fairleadd(argv);
 	umask(022);

@@ -8,7 +8,7 @@
 #include "agent/balancer/commands.h"
 #include "agent/cli/api.h"
 #include "agent/cli/output/table.h"
-#include "agent/static/difference.h"
+#include "agent/show/local_view.h"
 #include "control/base/cleanup.h"
 #include "control/base/host_port.h"
 #include "control/base/json_auto.h"
@@ -20,14 +20,12 @@ enum { SCALING_MS = 1000, SERVERS_MS = 7000 };
 int cli_report_change(const struct cli *cli, int err, json_t *reply)
 {
 	const json_t *item;
-	int status = 0;
+	int status;
 	size_t i;
 
 	if (err)
 		return cli_fail_api(cli);
-	balancer_print_changes(json_object_get(reply, "changes"));
-	json_array_foreach (json_object_get(reply, "warnings"), i, item)
-		fprintf(stderr, "warning: %s\n", json_string_value(item));
+	status = balancer_print_reply(cli, reply);
 	json_array_foreach (json_object_get(reply, "nodes"), i, item) {
 		const char *state = json_text(item, "state") ?: "";
 
@@ -47,8 +45,6 @@ static int change_server(struct cli *cli, const char *method, size_t count, json
 	json_t *reply = NULL;
 	int err;
 
-	if (cli_given(cli, "local"))
-		return cli_fail(cli, "--local acts on this machine; leave out -H");
 	if (count > 1)
 		err = api_call(cli->api, method, NULL, body, &reply, "fairlead/services", cli->args[0], "servers", cli->args[1],
 			       NULL);
@@ -142,7 +138,7 @@ static int drain(struct cli *cli)
 
 	if (change_server(cli, "PATCH", cli->arg_count, json_pack("{ss}", "state", "drain")))
 		return 1;
-	if (!cli_true(cli, "wait") && !cli_given(cli, "timeout"))
+	if (!balancer_waits(cli))
 		return 0;
 	if (balancer_await_idle(count_connections, cli, cli_number(cli, "timeout"), &error))
 		return cli_fail(cli, "%s", error.message);
@@ -213,16 +209,13 @@ static int list(struct cli *cli)
 
 	if (get_servers(cli, cli->arg_count ? cli->args[0] : NULL, &rows))
 		return cli_fail_api(cli);
-	if (!cli_true(cli, "json")) {
-		print_servers(rows);
-		return 0;
-	}
-	if (json_dumpf(rows, stdout, JSON_INDENT(2)))
-		return 1;
-	return puts("") < 0;
+	if (cli->json)
+		return cli_print_json(json_incref(rows));
+	print_servers(rows);
+	return 0;
 }
 
-void balancer_print_cluster(const struct endpoint *endpoint, const char *service)
+static void print_cluster(const struct endpoint *endpoint, const char *service)
 {
 	const struct cli cli = {.api = api_open(endpoint)};
 	AUTO_JSON json_t *rows = NULL;
@@ -238,7 +231,7 @@ void balancer_print_cluster(const struct endpoint *endpoint, const char *service
 	api_close(cli.api);
 }
 
-void balancer_print_scaling(const struct endpoint *endpoint, const char *service)
+static void print_scaling(const struct endpoint *endpoint, const char *service)
 {
 	struct api *api = api_open(endpoint);
 	AUTO_JSON json_t *all = NULL;
@@ -268,6 +261,25 @@ void balancer_print_scaling(const struct endpoint *endpoint, const char *service
 	api_close(api);
 }
 
+/* This node's tables, and then what only the cluster knows. */
+static int list_backends(struct cli *cli)
+{
+	const int status = local_view_backends(cli);
+
+	if (!status && !cli->json && !cli_true(cli, "local"))
+		print_cluster(cli->endpoint, cli->arg_count ? cli->args[0] : NULL);
+	return status;
+}
+
+static int list_services(struct cli *cli)
+{
+	const int status = local_view_services(cli);
+
+	if (!status && !cli->json && !cli_true(cli, "local"))
+		print_scaling(cli->endpoint, cli->arg_count ? cli->args[0] : NULL);
+	return status;
+}
+
 static const struct flag add_flags[] = {
     {"weight", 0, &flag_uint, "Its share of new connections (default 1)"},
     {"backup", 0, &flag_bool, "Use it only while no other server is usable"},
@@ -275,21 +287,18 @@ static const struct flag add_flags[] = {
     {"max-connections", 0, &flag_uint, "Its open connections at most"},
     {0},
 };
-static const struct flag drain_flags[] = {
-    {"wait", 0, &flag_bool, "Return when it has no open connection"},
-    {"timeout", 0, &flag_duration_positive, "The same, but fail after this time"},
-    /* The others have those from here on. */
-    {"local", 0, &flag_bool, "On this node alone, which needs no leader"},
-    {0},
-};
-static const struct flag list_flags[] = {{"json", 0, &flag_bool, "Print JSON"}, {0}};
 
 const struct command balancer_commands[] = {
-    {"drain", "[SERVICE] SERVER", "Send a server no new connections", drain, drain_flags, 1, 2, false},
-    {"enable", "[SERVICE] SERVER", "Send it new connections again", enable, drain_flags + 2, 1, 2, false},
-    {"weight", "[SERVICE] SERVER N", "Set a server's weight", weight, drain_flags + 2, 2, 3, false},
-    {"server add", "SERVICE HOST[:PORT]", "Add a server to a service, or replace its settings", add, add_flags, 2, 2, false},
-    {"server ls", "[SERVICE]", "List servers as all directors see them", list, list_flags, 0, 1, false},
-    {"server rm", "[SERVICE] SERVER", "Remove a server; its TCP connections go on", remove_server, NULL, 1, 2, false},
+    {"server add", "SERVICE HOST[:PORT]", "Add a server to a service, or replace its settings", add, add_flags, 2, 2,
+     .example = "server add web 10.99.0.13 --weight 2"},
+    {"server rm", "[SERVICE] SERVER", "Remove a server; its TCP connections go on", remove_server, NULL, 1, 2,
+     .example = "server rm web 10.99.0.13"},
+    /* These extend the rows of a single node. */
+    {"services", .on_node = list_services},
+    {"backends", .on_node = list_backends},
+    {"server ls", .run = list},
+    {"drain", .run = drain},
+    {"enable", .run = enable},
+    {"weight", .run = weight},
     {0},
 };

@@ -2,39 +2,11 @@
 #include "agent/cli/cli.h"
 
 #include <ctype.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "control/base/json_auto.h"
 #include "agent/cli/api.h"
-
-const char *cli_text(const struct cli *cli, const char *flag)
-{
-	return json_text(cli->flags, flag) ?: "";
-}
-
-json_int_t cli_number(const struct cli *cli, const char *flag)
-{
-	return json_integer_value(json_object_get(cli->flags, flag));
-}
-
-bool cli_true(const struct cli *cli, const char *flag)
-{
-	return json_is_true(json_object_get(cli->flags, flag));
-}
-
-bool cli_given(const struct cli *cli, const char *flag)
-{
-	return json_object_get(cli->flags, flag);
-}
-
-const json_t *cli_list(const struct cli *cli, const char *flag)
-{
-	if (!cli_given(cli, flag))
-		json_object_set_new(cli->flags, flag, json_array());
-	return json_object_get(cli->flags, flag);
-}
 
 void cli_filter_add(json_t *filters, const char *name, const char *value)
 {
@@ -64,18 +36,6 @@ json_t *cli_filters(const struct cli *cli)
 		cli_filter_add(filters, name, text + length + 1);
 	}
 	return filters;
-}
-
-int cli_fail(const struct cli *cli, const char *format, ...)
-{
-	va_list args;
-
-	(void)cli;
-	va_start(args, format);
-	vfprintf(stderr, format, args);
-	va_end(args);
-	fputc('\n', stderr);
-	return 1;
 }
 
 int cli_fail_api(const struct cli *cli)

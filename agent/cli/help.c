@@ -3,13 +3,10 @@
 
 #include <string.h>
 
-#include "agent/cli/balancer.h"
 #include "agent/cli/endpoint.h"
+#include "agent/command/help.h"
 
-static const struct {
-	const char *name, *about;
-	const struct command *commands;
-} groups[] = {
+static const struct group groups[] = {
     {"swarm", "Manage Swarm", swarm_commands},
     {"node", "Manage Swarm nodes", node_commands},
     {"service", "Manage Swarm services", service_commands},
@@ -20,117 +17,60 @@ static const struct {
     {"image", "Manage images", image_commands},
     {"volume", "Manage volumes", volume_commands},
     {"system", "Manage the daemon", system_commands},
-    {"", NULL, apply_commands}, /* these lists have no group */
-    {"", NULL, history_commands},
-    {"server", "Manage a cluster's ordinary servers", balancer_commands},
-    {"import", "Convert the configuration of IPVS or keepalived", import_commands},
+    {"server", "Manage a service's servers", NULL},
+    {"import", "Convert the configuration of IPVS or keepalived", NULL},
+    {0},
 };
 
-enum { GROUPS = sizeof(groups) / sizeof(groups[0]) };
-
-static bool is_named(const struct command *command, const char *group, const char *word)
+const struct group *group_find(const char *word)
 {
-	const size_t length = group ? strlen(group) : 0;
-
-	if (!group)
-		return !strcmp(command->name, word);
-	return !strncmp(command->name, group, length) && command->name[length] == ' ' &&
-	       !strcmp(command->name + length + 1, word);
+	for (const struct group *group = groups; group->name; group++)
+		if (!strcmp(group->name, word))
+			return group;
+	return NULL;
 }
 
 const struct command *command_find(const char *group, const char *word)
 {
-	if (group && !strcmp(word, "list"))
-		word = "ls";
-	if (group && !strcmp(word, "remove"))
-		word = "rm";
-	for (size_t i = 0; i < GROUPS; i++)
-		for (const struct command *command = groups[i].commands; command->name; command++)
-			if (is_named(command, group, word))
+	for (const struct group *each = groups; each->commands; each++)
+		for (const struct command *command = each->commands; command->name; command++)
+			if (command_is_named(command->name, group, word))
 				return command;
 	return NULL;
 }
 
-bool command_is_group(const char *word)
+static void list_docker(FILE *out)
 {
-	for (size_t i = 0; i < GROUPS; i++)
-		if (groups[i].about && !strcmp(groups[i].name, word))
-			return true;
-	return false;
+	fputs("Containers and the cluster, as in docker:\n", out);
+	for (const struct group *group = groups; group->commands; group++)
+		fprintf(out, "  %-17s  %s\n", group->name, group->about);
+	fputc('\n', out);
+	for (const struct group *group = groups; group->commands; group++)
+		for (const struct command *command = group->commands; command->name; command++)
+			if (!strchr(command->name, ' '))
+				fprintf(out, "  %-17s  %s\n", command->name, command->about);
+	fputc('\n', out);
 }
 
-static int flag_width(const struct flag *flag)
-{
-	return (int)(strlen(flag->name) + (flag->kind->type ? strlen(flag->kind->type) + 1 : 0));
-}
+/* One string, because a cross build takes the manual page from it (debian/manuals). */
+static const char heading[] = "Usage: fairlead [OPTIONS] COMMAND\n"
+			      "\n"
+			      "Shows and changes a load balancer, or a cluster of them.\n"
+			      "'fairlead COMMAND --help' has a command's options and an example.\n"
+			      "\n";
 
-void help_command(const char *program, const struct command *command, FILE *out)
+void help_all(const char *program, const struct command_table *table, FILE *out)
 {
-	int width = 0;
-
-	fprintf(out, "Usage:  %s %s%s%s%s\n\n%s\n", program, command->name,
-		command->flags ? " [OPTIONS]" : "", *command->arguments ? " " : "",
-		command->arguments, command->about);
-	if (command->flags)
-		fputs("\nOptions:\n", out);
-	for (const struct flag *flag = flag_first(command->flags); flag; flag = flag_next(flag))
-		width = flag_width(flag) > width ? flag_width(flag) : width;
-	for (const struct flag *flag = flag_first(command->flags); flag; flag = flag_next(flag)) {
-		if (flag->letter)
-			fprintf(out, "  -%c, ", flag->letter);
-		else
-			fputs("      ", out);
-		fprintf(out, "--%s %s%*s%s\n", flag->name, flag->kind->type ?: "",
-			width - flag_width(flag) + (flag->kind->type ? 3 : 2), "", flag->about);
+	if (strcmp(program, "docker") != 0) {
+		fputs(heading, out);
+		help_table(table, out);
+		list_docker(out);
+	} else {
+		fputs("Usage:  docker [OPTIONS] COMMAND\n\n", out);
+		list_docker(out);
+		help_table(table, out);
 	}
-}
-
-void help_group(const char *program, const char *group, FILE *out)
-{
-	const size_t length = strlen(group);
-	const struct command *command = NULL;
-
-	for (size_t i = 0; i < GROUPS; i++)
-		if (!strcmp(groups[i].name, group)) {
-			fprintf(out, "Usage:  %s %s COMMAND\n\n%s\n\nCommands:\n", program, group,
-				groups[i].about);
-			command = groups[i].commands;
-		}
-	for (; command && command->name; command++)
-		if (!strncmp(command->name, group, length) && command->name[length] == ' ')
-			fprintf(out, "  %-12s%s\n", command->name + length + 1, command->about);
-	fprintf(out, "\nRun '%s %s COMMAND --help' for more information on a command.\n", program,
-		group);
-}
-
-static bool is_of_balancer(const struct command *list)
-{
-	return list == apply_commands || list == history_commands || list == balancer_commands || list == import_commands;
-}
-
-static void list_commands(bool of_balancer, FILE *out)
-{
-	for (int singles = 0; singles <= 1; singles++) {
-		for (size_t i = 0; i < GROUPS; i++) {
-			if (of_balancer != is_of_balancer(groups[i].commands))
-				continue;
-			if (!singles && groups[i].about)
-				fprintf(out, "  %-12s%s\n", groups[i].name, groups[i].about);
-			for (const struct command *command = groups[i].commands; singles && command->name; command++)
-				if (!strchr(command->name, ' '))
-					fprintf(out, "  %-12s%s\n", command->name, command->about);
-		}
-		if (singles || !of_balancer)
-			fputc('\n', out);
-	}
-}
-
-void help_all(const char *program, FILE *out)
-{
-	fprintf(out, "Usage:  %s [OPTIONS] COMMAND\n\nCluster commands, as in docker:\n", program);
-	list_commands(false, out);
+	fputs("Options, before the command:\n", out);
 	fputs(endpoint_usage, out);
-	fputs("\nMesh files and servers:\n", out);
-	list_commands(true, out);
-	fprintf(out, "Run '%s COMMAND --help' for more information on a command.\n", program);
+	fputs("      --version            Print the version\n", out);
 }

@@ -43,8 +43,9 @@ static const struct flag keepalived_flags[] = {
 
 const struct command import_commands[] = {
     {"import ipvsadm", "FILE|-", "Print the mesh file for the rules of ipvsadm -S -n", import_ipvsadm, keepalived_flags + 1, 1, 1,
-     false},
+     .example = "import ipvsadm rules.txt > mesh.json", .is_offline = true},
     {"import keepalived", "FILE|-", "Print the mesh file for the virtual servers of a keepalived.conf", import_keepalived,
-     keepalived_flags, 1, 1, false},
+     keepalived_flags, 1, 1, .example = "import keepalived keepalived.conf --nodes 10.99.0.1,10.99.0.2 > mesh.json",
+     .is_offline = true},
     {0},
 };

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* `fairlead`: docker's grammar for the cluster, and what agent/show/local_view.h shows of this node. */
+/* `fairlead`: the balancer's commands, and docker's for the cluster. */
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -7,81 +7,47 @@
 #include <unistd.h>
 
 #include "agent/balancer/commands.h"
-#include "agent/show/local_view.h"
+#include "agent/cli/balancer.h"
+#include "agent/cli/endpoint.h"
+#include "agent/cli/help.h"
+#include "agent/cli/route.h"
+#include "agent/command/help.h"
+#include "agent/command/line.h"
 #include "agent/show/task_view.h"
 #include "control/base/json_auto.h"
-#include "agent/cli/api.h"
-#include "agent/cli/balancer.h"
-#include "agent/cli/help.h"
-#include "agent/static/control.h"
-#include "dataplane/dataplane.h"
 
-/* Docker's words for a wrong number of arguments. */
-static int refuse_arguments(const struct cli *cli)
+/* What this program adds to balancer_lists. */
+static const struct command *const cluster_lists[] = {
+    task_view_commands, apply_commands, history_commands, balancer_commands, import_commands, NULL,
+};
+
+static struct command_table table;
+
+static bool is_help(const char *word)
 {
-	const struct command *command = cli->command;
-	const char *see = "Run", *plural = command->args_min == 1 ? "" : "s";
-
-	fprintf(stderr, "%s: '%s %s' ", cli->program, cli->program, command->name);
-	if (!command->args_max) {
-		fputs("accepts no arguments", stderr);
-	} else if (command->args_min == command->args_max) {
-		fprintf(stderr, "requires %d argument%s", command->args_min, plural);
-	} else if (command->args_max == ARGS_MANY) {
-		fprintf(stderr, "requires at least %d argument%s", command->args_min, plural);
-		see = "See";
-	} else if (!command->args_min) {
-		fprintf(stderr, "requires at most %d argument%s", command->args_max,
-			command->args_max == 1 ? "" : "s");
-	} else {
-		fprintf(stderr, "requires at least %d and at most %d arguments", command->args_min,
-			command->args_max);
-	}
-	fprintf(stderr, "\n\nUsage:  %s %s%s%s%s\n\n%s '%s %s --help' for more information\n",
-		cli->program, command->name, command->flags ? " [OPTIONS]" : "",
-		*command->arguments ? " " : "", command->arguments, see, cli->program,
-		command->name);
-	return 1;
+	return !strcmp(word, "--help") || !strcmp(word, "-h") || !strcmp(word, "help");
 }
 
-static int run(struct cli *cli, int argc, char **argv)
+static bool has_format(const struct command *command)
 {
-	AUTO_JSON json_t *flags = json_object();
-	const struct command *command = cli->command;
-	struct error error = {0};
-	const int count = flags_parse(command->flags, command->stops, argc, argv, flags, &error);
-	int code;
+	for (const struct flag *flag = flag_first(command->flags); flag; flag = flag_next(flag))
+		if (!strcmp(flag->name, "format"))
+			return true;
+	return false;
+}
 
-	if (count < 0) {
-		fprintf(stderr,
-			"%s\n\nUsage:  %s %s%s%s%s\n\nRun '%s %s --help' for more information\n",
-			error.message, cli->program, command->name,
-			command->flags ? " [OPTIONS]" : "", *command->arguments ? " " : "",
-			command->arguments, cli->program, command->name);
-		return 125;
+static int run_docker(struct cli *cli, enum host_source source, const struct command *found, int argc, char **argv)
+{
+	static struct flag with_json[] = {{"json", 0, &flag_bool, "The same as --format json"}, {0}};
+	static struct command command;
+
+	command = *found;
+	if (has_format(found)) {
+		with_json[1].more = found->flags;
+		command.flags = with_json;
 	}
-	cli->flags = flags;
-	cli->args = argv;
-	cli->arg_count = (size_t)count;
-	if (cli_true(cli, "help")) {
-		help_command(cli->program, command, stdout);
-		return 0;
-	}
-	if (count < command->args_min ||
-	    (command->args_max != ARGS_MANY && count > command->args_max))
-		return refuse_arguments(cli);
-	if (endpoint_is_standard(cli->endpoint) && strncmp(command->name, "import", strlen("import")) != 0 &&
-	    access(strstr(ENDPOINT_STANDARD, DP_RUN_DIR), F_OK) && control_is_listening(DP_RUN_DIR))
-		return strcmp(command->name, "version")
-			   ? cli_fail(cli, "`%s` needs a cluster, and this node runs in static mode; see `fairlead services`",
-				      command->name)
-			   : puts("fairlead " FL_VERSION " (static mode)") < 0;
-	cli->api = api_open(cli->endpoint);
-	if (!cli->api)
-		return cli_fail(cli, "out of memory");
-	code = command->run(cli);
-	api_close(cli->api);
-	return code;
+	cli->command = &command;
+	return route_run(cli, source, line_read_docker(cli, argc, argv));
 }
 
 static int unknown(const struct cli *cli, const char *group, const char *word)
@@ -95,74 +61,66 @@ static int unknown(const struct cli *cli, const char *group, const char *word)
 	return 1;
 }
 
-static int dispatch(struct cli *cli, int argc, char **argv)
+static int dispatch(struct cli *cli, enum host_source source, int argc, char **argv)
 {
-	const char *word = argv[0];
+	const struct command *command;
+	const struct group *group;
 
-	if (!command_is_group(word)) {
-		cli->command = command_find(NULL, word);
-		return cli->command ? run(cli, argc - 1, argv + 1) : unknown(cli, NULL, word);
+	cli->command = command_table_take(&table, &argc, argv);
+	if (cli->command)
+		return route_run(cli, source, line_read(cli, argc, argv));
+	if (argv[0][0] == '-')
+		return line_without_command(cli->program, &table, argc, argv);
+	group = group_find(argv[0]);
+	if (!group) {
+		command = command_find(NULL, argv[0]);
+		return command ? run_docker(cli, source, command, argc - 1, argv + 1) : unknown(cli, NULL, argv[0]);
 	}
-	if (argc == 1 || !strcmp(argv[1], "--help") || !strcmp(argv[1], "help")) {
-		help_group(cli->program, word, argc == 1 ? stderr : stdout);
+	if (argc == 1 || is_help(argv[1])) {
+		help_group(cli->program, group->name, group->about, group->commands ?: table.rows, argc == 1 ? stderr : stdout);
 		return 0;
 	}
-	cli->command = command_find(word, argv[1]);
-	return cli->command ? run(cli, argc - 2, argv + 2) : unknown(cli, word, argv[1]);
+	command = command_find(group->name, argv[1]);
+	return command ? run_docker(cli, source, command, argc - 2, argv + 2) : unknown(cli, group->name, argv[1]);
 }
 
-static int help(const struct cli *cli, const char *word)
+/* `help WORDS` is `WORDS --help`. */
+static int help(struct cli *cli, int argc, char **argv)
 {
-	const struct command *command = word ? command_find(NULL, word) : NULL;
+	static char option[] = "--help";
 
-	if (command) {
-		help_command(cli->program, command, stdout);
-	} else if (word && command_is_group(word)) {
-		help_group(cli->program, word, stdout);
-	} else {
-		help_all(cli->program, stdout);
-		printf("\nThis node's data plane:\n%s", strchr(local_view_usage, '\n') + 1);
+	if (argc < 2 || argv[1][0] == '-' || is_help(argv[1])) {
+		help_all(cli->program, &table, stdout);
+		return 0;
 	}
-	return 0;
+	argc = argc > 2 && group_find(argv[1]) ? 3 : 2;
+	memmove((void *)argv, (void *)(argv + 1), (size_t)(argc - 1) * sizeof(*argv));
+	argv[argc - 1] = option;
+	return dispatch(cli, HOST_BY_DEFAULT, argc, argv);
 }
 
-/* The option's value, or for one without a value anything but NULL. NULL: it is not given. */
-static const char *find_option(char **argv, const char *name)
+static bool is_set(const char *variable)
 {
-	while (*++argv)
-		if (!strncmp(*argv, name, strlen(name)))
-			return strchr(*argv, '=') ? strchr(*argv, '=') + 1 : argv[1] ?: "";
-	return NULL;
+	const char *value = getenv(variable);
+
+	return value && *value;
 }
 
-/* Both modes have `drain` and its like. Without any daemon, the help is the cluster's, which has more. */
-static bool means_cluster(const struct cli *cli, char **argv)
+static enum host_source find_source(bool has_options)
 {
-	return !find_option(argv, "--run-dir") && !find_option(argv, "--pin-dir") && !find_option(argv, "--local") &&
-	       !control_is_listening(DP_RUN_DIR) &&
-	       (find_option(argv, "--help") || !endpoint_is_standard(cli->endpoint) ||
-		!access(strstr(ENDPOINT_STANDARD, DP_RUN_DIR), F_OK));
-}
-
-/* `backends` and `services`: this node's tables, and then what only the cluster knows. */
-static int list_both(const struct cli *cli, const struct local_view_program *program, int argc, char **argv)
-{
-	const bool asks = means_cluster(cli, argv) && !find_option(argv, "--json") && !find_option(argv, "--help");
-	const char *service = find_option(argv, "--service");
-	const bool lists_services = !strcmp(argv[1], "services");
-	const int status = local_view_run(program, argc, argv);
-
-	if (asks && !status)
-		(lists_services ? balancer_print_scaling : balancer_print_cluster)(cli->endpoint, service);
-	return status;
+	if (has_options)
+		return HOST_BY_OPTION;
+	if (is_set("FAIRLEAD_HOST"))
+		return HOST_BY_FAIRLEAD_HOST;
+	return is_set("DOCKER_HOST") ? HOST_BY_DOCKER_HOST : HOST_BY_DEFAULT;
 }
 
 int main(int argc, char **argv)
 {
-	static const struct local_view_program program = {"fairlead", local_view_usage, task_view_run};
-	const char *slash = strrchr(argv[0], '/');
 	static struct endpoint endpoint;
-	struct cli cli = {.endpoint = &endpoint, .terminal = isatty(STDOUT_FILENO)};
+	AUTO_JSON json_t *flags = json_object();
+	const char *slash = strrchr(argv[0], '/');
+	struct cli cli = {.flags = flags, .endpoint = &endpoint, .terminal = isatty(STDOUT_FILENO)};
 	struct error error;
 	const int next = endpoint_parse(argc, argv, &endpoint, &error);
 
@@ -170,19 +128,10 @@ int main(int argc, char **argv)
 	signal(SIGPIPE, SIG_IGN);
 	if (next < 0) {
 		fprintf(stderr, "%s\n\nRun '%s --help' for more information\n", error.message, cli.program);
-		return 125;
+		return LINE_BAD_FLAG;
 	}
-	if (next == argc || !strcmp(argv[next], "--help") || !strcmp(argv[next], "help"))
-		return help(&cli, next + 1 < argc ? argv[next + 1] : NULL);
-	if (balancer_is_command(argc, argv) && (!command_find(NULL, argv[next]) || !means_cluster(&cli, argv)))
-		return balancer_main(program.name, argc, argv);
-	if (next == 1 && !strcmp(argv[next], "server") && control_is_listening(DP_RUN_DIR))
-		return cli_fail(
-		    &cli,
-		    "static mode has its servers in its file; edit that and run `fairlead reload`. `fairlead backends` lists them");
-	if (!strcmp(argv[next], "backends") || !strcmp(argv[next], "services"))
-		return list_both(&cli, &program, argc, argv);
-	if (argv[next][0] == '-' || local_view_is_command(argv[next]))
-		return local_view_run(&program, argc, argv);
-	return dispatch(&cli, argc - next, argv + next);
+	command_table_make(&table, balancer_lists, cluster_lists);
+	if (next == argc || is_help(argv[next]))
+		return help(&cli, argc - next, argv + next);
+	return dispatch(&cli, find_source(next > 1), argc - next, argv + next);
 }

@@ -8,7 +8,7 @@
  */
 #include <jansson.h>
 
-#include "agent/cli/flags.h"
+#include "agent/command/flags.h"
 
 /* Applies those of the flags that were given, in the order of the list. */
 void spec_apply(json_t *spec, const struct flag *flags, const json_t *values);

@@ -48,9 +48,9 @@ static int print_table(const struct show *s, const struct dp_addresses *all)
 	return 0;
 }
 
-int show_addresses(const struct show *s, const char *pin_dir)
+int show_addresses(const struct show *s)
 {
-	struct dp_addresses *all = dp_addresses_read(pin_dir);
+	struct dp_addresses *all = dp_addresses_read(s->pin_dir);
 	int code;
 
 	if (!all) {

@@ -4,5 +4,5 @@
 #include "agent/show/show.h"
 
 /* `fairlead addresses`. Returns an exit code. */
-int show_addresses(const struct show *s, const char *pin_dir);
+int show_addresses(const struct show *s);
 #endif

@@ -2,7 +2,6 @@
 /* The CLI's view of this node's data plane. It reads what is pinned, so it needs no daemon. */
 #include <arpa/inet.h>
 #include <errno.h>
-#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,10 +12,8 @@
 #include "dataplane/kernel/load/ownership.h"
 #include "dataplane/status.h"
 #include "agent/show/addresses.h"
-#include "agent/show/dial.h"
 #include "agent/show/doctor/doctor.h"
 #include "agent/show/family.h"
-#include "dataplane/version.h"
 #include "agent/show/local_view.h"
 #include "agent/show/show.h"
 #include "agent/show/trace.h"
@@ -24,52 +21,7 @@
 #include "dataplane/addresses.h"
 #include "lbtables/packet/lb_packet.h"
 
-const char local_view_usage[] = "Usage: fairlead COMMAND [OPTIONS]\n"
-				"\n"
-				"  services          published ports: target, return mode, ring generation and checksum\n"
-				"  backends          backends and servers: state, health, weight, connections, traffic\n"
-				"  addresses         announced addresses: holders, routes and conflicts\n"
-				"  counters          packets by verdict\n"
-				"  flows             connections of tasks on this node, and connections to servers\n"
-				"  dataplane show    the active driver and hook, the self-test, the state of fairlead-dpdk\n"
-				"  doctor            test this node, and name what costs speed or safety, with its cure\n"
-				"  usage             used and total capacity of the tables\n"
-				"  trace             explain the forwarding decision for one packet:\n"
-				"                    --src ADDRESS:PORT --dst NODE|ADDRESS:PORT [--udp] [--mid-flow]\n"
-				"                    [--size PAYLOAD]; an IPv6 address is written as [ADDRESS]:PORT\n"
-				"                    or for a task's connection: --from TASK --dst NAME|ADDRESS:PORT\n"
-				"  names [TASK]      DNS records that all tasks, or one, can resolve\n"
-				"  watch             packets and their verdicts, live: [--client ADDRESS[/LENGTH]]\n"
-				"                    [--server ADDRESS[:PORT]] [--dropped] [--one-in N] (a power of two)\n"
-				"                    [-w FILE|-] writes pcapng, for tcpdump and Wireshark\n"
-				"  reload            static mode: check the mesh file and apply it\n"
-				"  detach            detach the data plane from this node\n"
-				"\n"
-				"      --service NAME    services, backends, flows, watch: show only this service\n"
-				"      --limit N         flows, watch: print at most N entries\n"
-				"      --json            services, backends, counters, flows, dataplane, names,\n"
-				"                        addresses, doctor, trace --from: print JSON\n"
-				"      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"
-				"      --run-dir DIR     runtime directory of the daemon (default: /run/fairlead)\n"
-				"      --version, --help\n";
-
-enum { NAME_SIZE = 256 }; /* of DNS, with its end */
-
-struct options {
-	const char *pin_dir, *run_dir, *src, *dst, *from, *task;
-	struct show show;
-	struct watch_options watch;
-	uint16_t size;
-	bool udp, mid_flow;
-};
-
-static const struct local_view_program *program;
-
-static int complain(const char *what, const char *about)
-{
-	fprintf(stderr, "%s: %s%s\nSee '%s --help'.\n", program->name, what, about, program->name);
-	return 2;
-}
+enum { NAME_SIZE = LOCAL_VIEW_NAME_SIZE, PAYLOAD_MAX = 65000, ONE_IN_MAX = 1 << 20 };
 
 static bool parse_number(const char *text, uint64_t max, uint64_t *out)
 {
@@ -80,7 +32,7 @@ static bool parse_number(const char *text, uint64_t max, uint64_t *out)
 	return !errno && end != text && !*end && *text != '-' && *out <= max;
 }
 
-static bool split_port(const char *text, char host[NAME_SIZE], uint16_t *port_be)
+bool local_view_split_port(const char *text, char host[LOCAL_VIEW_NAME_SIZE], uint16_t *port_be)
 {
 	const char *colon = text ? strrchr(text, ':') : NULL;
 	uint64_t port;
@@ -114,7 +66,7 @@ static bool parse_endpoint(const struct show *s, const char *text, bool ipv6, st
 {
 	char host[NAME_SIZE], *last;
 
-	if (!split_port(text, host, port_be))
+	if (!local_view_split_port(text, host, port_be))
 		return false;
 	last = host + strlen(host) - 1;
 	if (is_bracketed(host) && *last == ']') {
@@ -125,171 +77,119 @@ static bool parse_endpoint(const struct show *s, const char *text, bool ipv6, st
 	return ip_address_is_set(*address) || (!strchr(host, ':') && ip_address_parse(host, address));
 }
 
-static int run_about_tasks(const char *command, const struct options *o)
-{
-	char host[NAME_SIZE];
-	struct dial d = {.task = o->from, .host = host, .payload = o->size, .udp = o->udp};
-
-	if (!program->task_view)
-		return complain("names and trace --from are about a cluster's tasks; use the command fairlead", "");
-	if (!strcmp(command, "names"))
-		return program->task_view(&o->show, o->run_dir, o->task, NULL);
-	if (!split_port(o->dst, host, &d.port_be))
-		return complain("trace --from needs --dst NAME:PORT or ADDRESS:PORT, not ",
-				o->dst ? o->dst : "nothing");
-	return program->task_view(&o->show, o->run_dir, NULL, &d);
-}
-
 static int refuse_endpoint(const struct show *s, const char *form, const char *text)
 {
 	char host[NAME_SIZE];
 	uint16_t port_be;
 
-	if (split_port(text, host, &port_be) && names_vtep_of_node(s->names, host))
-		return complain("the tables have no address in the packet's family for the node ", host);
+	if (local_view_split_port(text, host, &port_be) && names_vtep_of_node(s->names, host))
+		return cli_misused(s->cli, "the tables have no address in the packet's family for the node %s", host);
 	if (text && strchr(text, ':') != strrchr(text, ':'))
-		return complain("trace needs an IPv6 address as [ADDRESS]:PORT, not ", text);
-	return complain(form, text ? text : "nothing");
+		return cli_misused(s->cli, "trace needs an IPv6 address as [ADDRESS]:PORT, not %s", text);
+	return cli_misused(s->cli, "trace needs %s, not %s", form, text ?: "nothing");
 }
 
-static int trace(const struct options *o)
+static int trace(const struct show *s)
 {
-	struct trace t = {.protocol = o->udp ? LB_PROTO_UDP : LB_PROTO_TCP,
-			  .tcp_flags = o->mid_flow ? LB_TCP_ACK : LB_TCP_SYN,
-			  .payload = o->size,
-			  .ipv6 = is_bracketed(o->src) || is_bracketed(o->dst)};
+	const char *src = cli_text_or_null(s->cli, "src"), *dst = cli_text_or_null(s->cli, "dst");
+	struct trace t = {.protocol = cli_true(s->cli, "udp") ? LB_PROTO_UDP : LB_PROTO_TCP,
+			  .tcp_flags = cli_true(s->cli, "mid-flow") ? LB_TCP_ACK : LB_TCP_SYN,
+			  .payload = (uint16_t)cli_number(s->cli, "size"),
+			  .ipv6 = is_bracketed(src) || is_bracketed(dst)};
 	struct ip_address source, destination;
 
-	if (!parse_endpoint(&o->show, o->src, t.ipv6, &source, &t.sport_be))
-		return refuse_endpoint(&o->show, "trace needs --src ADDRESS:PORT, not ", o->src);
-	if (!parse_endpoint(&o->show, o->dst, t.ipv6, &destination, &t.dport_be))
-		return refuse_endpoint(&o->show, "trace needs --dst NODE:PORT or ADDRESS:PORT, not ", o->dst);
+	if (!parse_endpoint(s, src, t.ipv6, &source, &t.sport_be))
+		return refuse_endpoint(s, "--src ADDRESS:PORT", src);
+	if (!parse_endpoint(s, dst, t.ipv6, &destination, &t.dport_be))
+		return refuse_endpoint(s, "--dst NODE:PORT or ADDRESS:PORT", dst);
 	if (ip_address_is6(source) != ip_address_is6(destination))
-		return complain("trace needs --src and --dst of one family, both IPv4 or both IPv6", "");
+		return cli_misused(s->cli, "trace needs --src and --dst of one family, both IPv4 or both IPv6");
 	t.saddr_be = ip_address_to4(source).s_addr;
 	t.daddr_be = ip_address_to4(destination).s_addr;
 	t.saddr6 = ip_address_to6(source);
 	t.daddr6 = ip_address_to6(destination);
-	return trace_packet(&o->show, &t);
+	return trace_packet(s, &t);
 }
 
-static int run(const char *command, struct options *o)
+int local_view_open(const struct cli *cli, const char *service, int (*run)(const struct show *show))
 {
-	if (!strcmp(command, "services"))
-		return show_services(&o->show);
-	if (!strcmp(command, "backends"))
-		return show_backends(&o->show);
-	if (!strcmp(command, "addresses"))
-		return show_addresses(&o->show, o->pin_dir);
-	if (!strcmp(command, "counters"))
-		return show_counters(&o->show);
-	if (!strcmp(command, "flows"))
-		return show_flows(&o->show);
-	if (!strcmp(command, "dataplane"))
-		return show_dataplane(&o->show);
-	if (!strcmp(command, "usage"))
-		return show_usage(&o->show);
-	if (!strcmp(command, "watch"))
-		return show_watch(&o->show, &o->watch);
-	return o->from || !strcmp(command, "names") ? run_about_tasks(command, o) : trace(o);
-}
-
-bool local_view_is_command(const char *command)
-{
-	static const char *const all[] = {"services", "backends", "counters",  "flows",  "usage",
-					  "watch",    "trace",    "dataplane", "detach", "names",
-					  "doctor",   "addresses"};
-
-	for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
-		if (!strcmp(command, all[i]))
-			return true;
-	return false;
-}
-
-static int open_and_run(const char *command, struct options *o)
-{
+	struct show show = {
+	    .cli = cli, .pin_dir = cli->pin_dir, .json = cli->json, .limit = (uint64_t)cli_number(cli, "limit"), .filter = service};
 	struct error error = {0};
-	int code = 1;
+	int status;
 
-	if (dp_view_open(o->pin_dir, o->run_dir, &o->show.view, &error)) {
-		fprintf(stderr, "fairlead: %s\n", error.message);
-		return 1;
-	}
-	o->show.pin_dir = o->pin_dir;
-	o->show.tables = dp_view_tables(o->show.view);
-	o->show.names = names_load(o->run_dir);
-	if (o->show.names && !server_list_read(&o->show.servers, o->show.view, o->show.names, o->run_dir))
-		code = run(command, o);
+	if (dp_view_open(cli->pin_dir, cli->run_dir, &show.view, &error))
+		return cli_fail(cli, "fairlead: %s", error.message);
+	show.tables = dp_view_tables(show.view);
+	show.names = names_load(cli->run_dir);
+	if (show.names && !server_list_read(&show.servers, show.view, show.names, cli->run_dir))
+		status = run(&show);
 	else
-		fputs("fairlead: out of memory\n", stderr);
-	server_list_free(&o->show.servers);
-	names_free(o->show.names);
-	dp_view_close(o->show.view);
-	return code;
+		status = cli_fail(cli, "fairlead: out of memory");
+	server_list_free(&show.servers);
+	names_free(show.names);
+	dp_view_close(show.view);
+	return status;
 }
 
-/* 0, or the exit code. */
-static int parse_option(struct options *o, int option)
+static const char *service_of(const struct cli *cli)
 {
-	uint64_t number = 0;
+	return cli->arg_count ? cli->args[0] : NULL;
+}
 
-	switch (option) {
-	case 'p':
-		o->pin_dir = optarg;
-		return 0;
-	case 'r':
-		o->run_dir = optarg;
-		return 0;
-	case 's':
-		o->src = optarg;
-		return 0;
-	case 'd':
-		o->dst = optarg;
-		return 0;
-	case 't':
-		o->from = optarg;
-		return 0;
-	case 'f':
-		o->show.filter = optarg;
-		return 0;
-	case 'c':
-		o->watch.client = optarg;
-		return 0;
-	case 'S':
-		o->watch.server = optarg;
-		return 0;
-	case 'D':
-		o->watch.only_dropped = true;
-		return 0;
-	case 'w':
-		o->watch.file = optarg;
-		return 0;
-	case 'j':
-		o->show.json = true;
-		return 0;
-	case 'u':
-		o->udp = true;
-		return 0;
-	case 'm':
-		o->mid_flow = true;
-		return 0;
-	case 'l':
-		if (!parse_number(optarg, UINT64_MAX, &o->show.limit))
-			return complain("--limit needs a number, not ", optarg);
-		return 0;
-	case 'z':
-		if (!parse_number(optarg, 65000, &number))
-			return complain("--size needs a number up to 65000, not ", optarg);
-		o->size = (uint16_t)number;
-		return 0;
-	case 'o':
-		if (!parse_number(optarg, 1 << 20, &number) || !number || number & (number - 1))
-			return complain("--one-in needs a power of two, not ", optarg);
-		o->watch.one_in = (uint32_t)number;
-		return 0;
-	default:
-		return 2;
-	}
+int local_view_services(struct cli *cli)
+{
+	return local_view_open(cli, service_of(cli), show_services);
+}
+
+int local_view_backends(struct cli *cli)
+{
+	return local_view_open(cli, service_of(cli), show_backends);
+}
+
+int local_view_trace(struct cli *cli)
+{
+	return local_view_open(cli, NULL, trace);
+}
+
+static int servers(struct cli *cli)
+{
+	return local_view_open(cli, service_of(cli), show_backends);
+}
+
+static int addresses(struct cli *cli)
+{
+	return local_view_open(cli, NULL, show_addresses);
+}
+
+static int flows(struct cli *cli)
+{
+	return local_view_open(cli, service_of(cli), show_flows);
+}
+
+static int counters(struct cli *cli)
+{
+	return local_view_open(cli, NULL, show_counters);
+}
+
+static int usage(struct cli *cli)
+{
+	return local_view_open(cli, NULL, show_usage);
+}
+
+static int dataplane(struct cli *cli)
+{
+	return local_view_open(cli, NULL, show_dataplane);
+}
+
+static int watch(struct cli *cli)
+{
+	return local_view_open(cli, service_of(cli), show_watch);
+}
+
+static int doctor(struct cli *cli)
+{
+	return doctor_main(cli->pin_dir, cli->run_dir, cli->json);
 }
 
 /* Without its rules, a cluster's node would route for its neighbours. In static mode the driver restores what it has changed. */
@@ -308,86 +208,106 @@ static void stop_forwarding(const char *pin_dir, const char *run_dir)
 	dp_view_close(view);
 }
 
-static int detach(const struct options *o, struct error *error)
+static int remove_data_plane(const struct cli *cli, struct error *error)
 {
 	/* The driver asks too, but by then the node would have given its addresses away. */
-	int err = ownership_check_detach(o->pin_dir ? o->pin_dir : DP_PIN_DIR, error);
+	int err = ownership_check_detach(cli->pin_dir ? cli->pin_dir : DP_PIN_DIR, error);
 
 	if (err)
 		return err;
-	dp_addresses_hand_over_and_wait(o->pin_dir);
-	stop_forwarding(o->pin_dir, o->run_dir);
+	dp_addresses_hand_over_and_wait(cli->pin_dir);
+	stop_forwarding(cli->pin_dir, cli->run_dir);
 	if (firewall_guards_ipv6())
 		forwarding6_release();
-	err = dataplane_dpdk.detach(o->pin_dir, o->run_dir, error);
+	err = dataplane_dpdk.detach(cli->pin_dir, cli->run_dir, error);
 	return err ? err : firewall_remove(error);
 }
 
-static bool has_watch_options(const struct watch_options *o)
+static int detach(struct cli *cli)
 {
-	return o->client || o->server || o->only_dropped || o->file;
-}
-
-int local_view_run(const struct local_view_program *caller, int argc, char **argv)
-{
-	static const struct option options[] = {
-	    {"pin-dir", required_argument, NULL, 'p'},
-	    {"run-dir", required_argument, NULL, 'r'},
-	    {"src", required_argument, NULL, 's'},
-	    {"dst", required_argument, NULL, 'd'},
-	    {"service", required_argument, NULL, 'f'},
-	    {"json", no_argument, NULL, 'j'},
-	    {"udp", no_argument, NULL, 'u'},
-	    {"mid-flow", no_argument, NULL, 'm'},
-	    {"limit", required_argument, NULL, 'l'},
-	    {"size", required_argument, NULL, 'z'},
-	    {"one-in", required_argument, NULL, 'o'},
-	    {"client", required_argument, NULL, 'c'},
-	    {"server", required_argument, NULL, 'S'},
-	    {"dropped", no_argument, NULL, 'D'},
-	    {"write", required_argument, NULL, 'w'},
-	    {"version", no_argument, NULL, 'v'},
-	    {"from", required_argument, NULL, 't'},
-	    {"help", no_argument, NULL, 'h'},
-	    {0},
-	};
-	struct options o = {.run_dir = "/run/fairlead", .watch.one_in = 1};
 	struct error error = {0};
-	int option, code;
 
-	program = caller;
-	while ((option = getopt_long(argc, argv, "w:", options, NULL)) != -1) {
-		if (option == 'v') {
-			printf("%s %s\n", program->name, build_version);
-			return 0;
-		}
-		if (option == 'h') {
-			fputs(program->usage, stdout);
-			return 0;
-		}
-		code = parse_option(&o, option);
-		if (code)
-			return code;
-	}
-	if (optind == argc - 2 && !strcmp(argv[optind], "dataplane") &&
-	    !strcmp(argv[optind + 1], "show"))
-		argc--; /* the only thing to do with it */
-	if (optind == argc - 2 && !strcmp(argv[optind], "names"))
-		o.task = argv[--argc];
-	if (optind != argc - 1)
-		return complain(optind < argc ? "too many arguments: " : "which command?",
-				optind < argc ? argv[optind + 1] : "");
-	if (has_watch_options(&o.watch) && strcmp(argv[optind], "watch") != 0)
-		return complain("--client, --server, --dropped and -w are options of watch, not of ", argv[optind]);
-	if (!strcmp(argv[optind], "detach")) {
-		if (!detach(&o, &error))
-			return 0;
-		fprintf(stderr, "fairlead: %s\n", error.message);
-		return 1;
-	}
-	if (!strcmp(argv[optind], "doctor"))
-		return doctor_main(o.pin_dir, o.run_dir, o.show.json);
-	if (!local_view_is_command(argv[optind]))
-		return complain("unknown command: ", argv[optind]);
-	return open_and_run(argv[optind], &o);
+	if (remove_data_plane(cli, &error))
+		return cli_fail(cli, "fairlead: %s", error.message);
+	return cli->json ? cli_print_json(json_pack("{sb}", "detached", true)) : 0;
 }
+
+static json_t *parse_limit(const char *text, struct error *error)
+{
+	uint64_t number;
+
+	if (parse_number(text, INT64_MAX, &number))
+		return json_integer((json_int_t)number);
+	error_set(error, -EINVAL, "it needs a number");
+	return NULL;
+}
+
+static json_t *parse_size(const char *text, struct error *error)
+{
+	uint64_t number;
+
+	if (parse_number(text, PAYLOAD_MAX, &number))
+		return json_integer((json_int_t)number);
+	error_set(error, -EINVAL, "it needs a number up to %d", PAYLOAD_MAX);
+	return NULL;
+}
+
+static json_t *parse_one_in(const char *text, struct error *error)
+{
+	uint64_t number;
+
+	if (parse_number(text, ONE_IN_MAX, &number) && number && !(number & (number - 1)))
+		return json_integer((json_int_t)number);
+	error_set(error, -EINVAL, "it needs a power of two up to %d", ONE_IN_MAX);
+	return NULL;
+}
+
+static const struct flag_kind limit_kind = {"uint", parse_limit};
+static const struct flag_kind size_kind = {"uint", parse_size};
+static const struct flag_kind one_in_kind = {"uint", parse_one_in};
+
+static const struct flag limit_flags[] = {{"limit", 0, &limit_kind, "Print at most so many"}, {0}};
+static const struct flag trace_flags[] = {
+    {"src", 0, &flag_name, "The client's ADDRESS:PORT, or for IPv6 [ADDRESS]:PORT"},
+    {"dst", 0, &flag_name, "Its destination: ADDRESS:PORT or NODE:PORT"},
+    {"udp", 0, &flag_bool, "A UDP datagram, instead of TCP's SYN"},
+    {"mid-flow", 0, &flag_bool, "A later packet of a TCP connection"},
+    {"size", 0, &size_kind, "Bytes of payload"},
+    {0},
+};
+static const struct flag watch_flags[] = {
+    {"client", 0, &flag_name, "Only this client's packets: ADDRESS[/LENGTH]"},
+    {"server", 0, &flag_name, "Only this server's packets: ADDRESS[:PORT]"},
+    {"dropped", 0, &flag_bool, "Only the dropped packets"},
+    {"one-in", 0, &one_in_kind, "A sample of one packet in so many, a power of two"},
+    {"write", 'w', &flag_path, "Write pcapng for tcpdump and Wireshark; - is the standard output"},
+    {.more = limit_flags},
+};
+
+const struct command local_view_commands[] = {
+    {"services", "[SERVICE]", "List the published ports, their forwarding and their usable backends", .args_max = 1,
+     .on_node = local_view_services, .topic = TOPIC_SHOW, .example = "services"},
+    {"backends", "[SERVICE]", "List this node's backends: state, health, weight, connections, traffic", .args_max = 1,
+     .on_node = local_view_backends, .topic = TOPIC_SHOW, .example = "backends web"},
+    {"server ls", "[SERVICE]", "List the servers as all directors see them", .args_max = 1, .on_node = servers, .topic = TOPIC_SHOW,
+     .details = "In static mode and with --local, this node is the only director that is asked.", .example = "server ls web"},
+    {"addresses", "", "List the announced addresses: holders, routes and conflicts", .on_node = addresses, .topic = TOPIC_SHOW,
+     .example = "addresses"},
+    {"flows", "[SERVICE]", "List the connections to servers, and to this node's tasks", NULL, limit_flags, 0, 1, .on_node = flows,
+     .topic = TOPIC_SHOW, .example = "flows web --limit 20"},
+    {"doctor", "", "Test this node, and name what costs speed or safety, with its cure", .on_node = doctor, .topic = TOPIC_DIAGNOSE,
+     .details = "The exit status is 1 if it finds a fault.", .example = "doctor"},
+    {"trace", "", "Explain the forwarding decision for one packet, without sending it", NULL, trace_flags,
+     .on_node = local_view_trace, .topic = TOPIC_DIAGNOSE, .example = "trace --src 203.0.113.7:40000 --dst 10.99.0.200:80"},
+    {"watch", "[SERVICE]", "Show packets and their verdicts, live", NULL, watch_flags, 0, 1, .on_node = watch,
+     .topic = TOPIC_DIAGNOSE, .details = "It also sees the packets that XDP hides from tcpdump. Its JSON is one object a line.",
+     .example = "watch web --limit 10\n"
+		"watch --server 10.99.0.11 --limit 10 -w web.pcapng"},
+    {"counters", "", "Count packets by verdict", .on_node = counters, .topic = TOPIC_DIAGNOSE, .example = "counters"},
+    {"usage", "", "Show the used and total capacity of the tables", .on_node = usage, .topic = TOPIC_DIAGNOSE, .example = "usage"},
+    {"dataplane show", "", "Show the active driver and hook, and the self-test", .on_node = dataplane, .topic = TOPIC_DIAGNOSE,
+     .example = "dataplane show", .also = "dataplane"},
+    {"detach", "", "Remove the data plane and its flows from this node", .on_node = detach,
+     .details = "Stop the daemon first. The node's open connections break, unless a peer takes them over.", .example = "detach"},
+    {0},
+};

@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_AGENT_SHOW_LOCAL_VIEW_H
 #define FL_AGENT_SHOW_LOCAL_VIEW_H
-/* The part of `fairlead` that shows this node's data plane. It needs no daemon. */
-#include <stdbool.h>
+/* The commands that show this node's data plane. They need no daemon. Functions return an exit status. */
+#include <stdint.h>
 
-extern const char local_view_usage[];
+#include "agent/command/command.h"
 
-struct dial;
+enum { LOCAL_VIEW_NAME_SIZE = 256 }; /* of DNS, with its end */
+
+extern const struct command local_view_commands[];
+
+/* For the rows that extend these commands. */
+int local_view_services(struct cli *cli);
+int local_view_backends(struct cli *cli);
+int local_view_trace(struct cli *cli);
+
 struct show;
-struct local_view_program {
-	const char *name, *usage;
-	/* task_view_run, or NULL in a program without the cluster. */
-	int (*task_view)(const struct show *show, const char *run_dir, const char *task, const struct dial *dial);
-};
-
-bool local_view_is_command(const char *word);
-/* As a main: options and one command; 0, 1 for an error, 2 for wrong usage. */
-int local_view_run(const struct local_view_program *program, int argc, char **argv);
+/* Opens the tables and calls run. service: NULL for all. */
+int local_view_open(const struct cli *cli, const char *service, int (*run)(const struct show *show));
+/* HOST:PORT; text may be NULL. */
+bool local_view_split_port(const char *text, char host[LOCAL_VIEW_NAME_SIZE], uint16_t *port_be);
 #endif

@@ -1,5 +1,5 @@
 # What `fairlead` shows of this node; agent/cli makes the program.
-local_view_deps = [mesh_file_dep, dataplane_dep, firewall_dep, server_list_dep, task_network_dep, version_dep,
+local_view_deps = [command_dep, mesh_file_dep, dataplane_dep, firewall_dep, server_list_dep, task_network_dep, version_dep,
   cc.find_library('resolv', required: false)]
 local_view_lib = static_library('local_view', 'addresses.c', 'dial.c', 'family.c', 'flows.c', 'local_view.c', 'outcomes.c', 'resolve.c', 'show.c', 'task_view.c', 'tasks.c', 'trace.c',
   'dataplane.c', 'doctor/doctor.c', 'doctor/findings.c', 'doctor/findings_nics.c', 'doctor/findings_peers.c', 'doctor/host.c',

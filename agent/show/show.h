@@ -7,7 +7,10 @@
 
 #include "agent/mesh/server_list.h"
 
+struct cli;
+
 struct show {
+	const struct cli *cli; /* the command's own options */
 	struct dp_view *view;
 	const char *pin_dir; /* NULL: the default */
 	const struct lb_tables *tables;

@@ -5,7 +5,7 @@
  * What flags of services say, in the API's objects: a port is {"Protocol", "TargetPort", ...}, a
  * mount {"Type", "Source", "Target", ...}, a secret {"File", "SecretName"} without its ID yet.
  */
-#include "agent/cli/flags.h"
+#include "agent/command/flags.h"
 
 extern const struct flag_kind flag_port, flag_mount, flag_secret, flag_config, flag_network,
     flag_ulimit, flag_preference, flag_resource, flag_capability, flag_credential;

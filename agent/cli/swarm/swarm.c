@@ -9,7 +9,7 @@
 #include "control/base/json_auto.h"
 #include "agent/cli/api.h"
 #include "agent/cli/cli.h"
-#include "agent/cli/help.h"
+#include "agent/command/help.h"
 #include "agent/cli/swarm/flags.h"
 #include "agent/cli/swarm/rotation.h"
 

@@ -7,6 +7,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "agent/command/command.h"
 #include "agent/show/watch/filter.h"
 #include "agent/show/watch/pcapng.h"
 #include "dataplane/clock.h"
@@ -175,14 +176,19 @@ static int watch(struct watching *w, struct error *error)
 			 strerror(w->write_error));
 }
 
-int show_watch(const struct show *s, const struct watch_options *options)
+int show_watch(const struct show *s)
 {
-	struct watching w = {.show = s, .options = options};
+	const struct watch_options options = {.client = cli_text_or_null(s->cli, "client"),
+					      .server = cli_text_or_null(s->cli, "server"),
+					      .file = cli_text_or_null(s->cli, "write"),
+					      .one_in = (uint32_t)cli_number(s->cli, "one-in") ?: 1,
+					      .only_dropped = cli_true(s->cli, "dropped")};
+	struct watching w = {.show = s, .options = &options};
 	struct error error = {0};
-	int err = watch_filter_make(s, options, &w.filter, &error);
+	int err = watch_filter_make(s, &options, &w.filter, &error);
 
 	if (!err)
-		err = open_output(options->file, &w.out, &error);
+		err = open_output(options.file, &w.out, &error);
 	if (!err)
 		err = watch(&w, &error);
 	if (w.out && w.out != stdout)

@@ -13,5 +13,5 @@ struct watch_options {
 };
 
 /* Returns an exit code. */
-int show_watch(const struct show *s, const struct watch_options *options);
+int show_watch(const struct show *s);
 #endif

@@ -3,7 +3,6 @@
 #include "dataplane/version.h"
 #include "tests/unit/agent/show/view.h"
 
-#include "agent/show/local_view.h"
 #include "agent/show/trace.h"
 
 static void words(void **state)
@@ -13,22 +12,21 @@ static void words(void **state)
 	} cases[] = {
 	    {"", "unknown command: "},
 	    {"nonsense", "unknown command: nonsense"},
-	    {"services backends", "too many arguments: backends"},
-	    {"names a b", "too many arguments: a"},
-	    {"flows --limit x", "--limit needs a number, not x"},
-	    {"flows --limit -1", "--limit needs a number, not -1"},
-	    {"trace --size 65001", "--size needs a number up to 65000, not 65001"},
-	    {"watch --one-in 3", "--one-in needs a power of two, not 3"},
-	    {"watch --one-in 0", "--one-in needs a power of two, not 0"},
-	    {"watch --one-in 2097152", "--one-in needs a power of two, not 2097152"},
+	    {"counters backends", "accepts no arguments"},
+	    {"names a b", "requires at most 1 argument"},
+	    {"flows --limit x", "invalid argument \"x\" for \"--limit\" flag: it needs a number"},
+	    {"flows --limit -1", "it needs a number"},
+	    {"trace --size 65001", "it needs a number up to 65000"},
+	    {"watch --one-in 3", "it needs a power of two up to 1048576"},
+	    {"watch --one-in 0", "it needs a power of two up to 1048576"},
+	    {"watch --one-in 2097152", "it needs a power of two up to 1048576"},
 	    {"trace", "trace needs --src ADDRESS:PORT, not nothing"},
 	    {"trace --src 203.0.113.7", "trace needs --src ADDRESS:PORT, not 203.0.113.7"},
 	    {"trace --src nowhere:1", "trace needs --src ADDRESS:PORT, not nowhere:1"},
 	    {"trace --src :1", "not :1"},
 	    {"trace --src 203.0.113.7:0", "not 203.0.113.7:0"},
 	    {"trace --src 203.0.113.7:65536", "not 203.0.113.7:65536"},
-	    {"trace --src 203.0.113.7:1",
-	     "trace needs --dst NODE:PORT or ADDRESS:PORT, not nothing"},
+	    {"trace --src 203.0.113.7:1", "trace needs --dst NODE:PORT or ADDRESS:PORT, not nothing"},
 	};
 
 	char longest[300] = "trace --src ";
@@ -40,13 +38,11 @@ static void words(void **state)
 	memset(longest + strlen(longest), 'a', 256);
 	strcat(longest, ":1");
 	assert_refused(longest, 2, "trace needs --src ADDRESS:PORT, not aaa");
-	assert_shown("--help", "Usage: fairlead COMMAND [OPTIONS]");
+	assert_shown("flows --help", "Usage: fairlead flows [OPTIONS] [SERVICE]");
 	char version[80];
 
 	snprintf(version, sizeof(version), "fairlead %s\n", build_version);
 	assert_shown("--version", version);
-	assert_true(local_view_is_command("trace"));
-	assert_false(local_view_is_command("service"));
 }
 
 static void no_data_plane(void **state)

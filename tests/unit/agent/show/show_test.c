@@ -214,7 +214,7 @@ static void samples(void **state)
 	assert_refused("watch --client 203.0.113.7/33", 2, "the prefix needs a length from 0 to 32");
 	assert_refused("watch -w /nowhere/a.pcapng", 1, "cannot write /nowhere/a.pcapng");
 	assert_refused("watch -w /dev/full", 1, "cannot write /dev/full: No space");
-	assert_refused("flows --client 203.0.113.7", 2, "are options of watch, not of flows");
+	assert_refused("flows --client 203.0.113.7", 2, "unknown flag: --client");
 	view.sample.hook = 1;
 	assert_shown("watch --limit 2", "54 bytes entry_local ");
 	assert_shown("watch --limit 1", "1.500000 task proto");

@@ -2,10 +2,10 @@
 #include "tests/unit/agent/show/view.h"
 
 #include <ctype.h>
-#include <getopt.h>
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "agent/command/line.h"
 #include "agent/show/local_view.h"
 #include "agent/show/task_view.h"
 #include "dataplane/view_ipv6.h"
@@ -294,6 +294,7 @@ static void squeeze(char *text)
 
 const char *view_show(const char *words, int *code)
 {
+	static struct command_table table;
 	static char text[64 << 10];
 	char copy[512], *argv[24] = {(char *)(uintptr_t) "fairlead"}, *rest = copy;
 	const int out = dup(STDOUT_FILENO), err = dup(STDERR_FILENO);
@@ -308,8 +309,9 @@ const char *view_show(const char *words, int *code)
 	fflush(NULL);
 	dup2(fileno(file), STDOUT_FILENO);
 	dup2(fileno(file), STDERR_FILENO);
-	optind = 0; /* getopt begins anew */
-	*code = local_view_run(&(struct local_view_program){"fairlead", local_view_usage, task_view_run}, argc, argv);
+	if (!table.rows->name)
+		command_table_make(&table, (const struct command *[]){local_view_commands, task_view_commands, NULL}, NULL);
+	*code = line_main("fairlead", &table, argc - 1, argv + 1);
 	fflush(NULL);
 	dup2(out, STDOUT_FILENO);
 	dup2(err, STDERR_FILENO);

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/cli/flags.h"
+#include "agent/command/flags.h"
 #include "control/base/boolean.h"
 #include "control/base/byte_size.h"
 #include "control/base/duration.h"
@@ -40,6 +40,13 @@ json_t *flag_parse_string(const char *text, struct error *error)
 	json_t *value = json_string(text);
 
 	return value ?: refuse(error, "it is not valid UTF-8");
+}
+
+/* A file's name can have any bytes. */
+static json_t *parse_path(const char *text, struct error *error)
+{
+	(void)error;
+	return json_string_nocheck(text);
 }
 
 static json_t *parse_integer(const char *text, const char *function, bool minus,
@@ -265,3 +272,5 @@ const struct flag_kind flag_ip = {"list", parse_ip, true};
 const struct flag_kind flag_domain = {"list", parse_domain, true};
 const struct flag_kind flag_host = {"list", parse_host, true};
 const struct flag_kind flag_words = {"command", parse_words, false};
+const struct flag_kind flag_name = {"string", flag_parse_string, .once = true};
+const struct flag_kind flag_path = {"path", parse_path, false};

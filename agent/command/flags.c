@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-#include "agent/cli/flags.h"
+#include "agent/command/flags.h"
 
 #include <errno.h>
 #include <string.h>
@@ -26,6 +26,22 @@ static const struct flag *find_name(const struct flag *flags, const char *name, 
 	return length == 4 && !memcmp(name, "help", 4) ? &help : NULL;
 }
 
+static const struct flag *find_abbreviated(const struct flag *flags, const char *name, size_t length)
+{
+	const struct flag *found = find_name(flags, name, length);
+
+	if (found)
+		return found;
+	for (const struct flag *flag = flag_first(flags); flag; flag = flag_next(flag)) {
+		if (strncmp(flag->name, name, length) != 0)
+			continue;
+		if (found)
+			return NULL;
+		found = flag;
+	}
+	return found;
+}
+
 static const struct flag *find_letter(const struct flag *flags, char letter)
 {
 	for (const struct flag *flag = flag_first(flags); flag; flag = flag_next(flag))
@@ -48,6 +64,10 @@ static int set(const struct flag *flag, const char *text, json_t *values, struct
 		return error_set(error, -EINVAL,
 				 "invalid argument \"%.200s\" for \"--%s\" flag: %.200s", text,
 				 flag->name, why.message);
+	if (flag->kind->once && json_object_get(values, flag->name) && !json_equal(json_object_get(values, flag->name), value)) {
+		json_decref(value);
+		return error_set(error, -EINVAL, "--%s takes one value; run the command once for each", flag->name);
+	}
 	if (!flag->kind->many)
 		return json_object_set_new(values, flag->name, value);
 	list = json_object_get(values, flag->name);
@@ -63,11 +83,11 @@ static int set(const struct flag *flag, const char *text, json_t *values, struct
 }
 
 /* --name, --name=value; *next is what follows, NULL if nothing does. */
-static int parse_long(const struct flag *flags, const char *word, const char *next, json_t *values,
+static int parse_long(const struct flag *flags, enum flags_style style, const char *word, const char *next, json_t *values,
 		      struct error *error)
 {
 	const size_t length = strcspn(word, "=");
-	const struct flag *flag = find_name(flags, word, length);
+	const struct flag *flag = (style == FLAGS_ABBREVIATED ? find_abbreviated : find_name)(flags, word, length);
 
 	if (!length)
 		return error_set(error, -EINVAL, "bad flag syntax: --%.200s", word);
@@ -110,8 +130,7 @@ static int parse_short(const struct flag *flags, const char *word, const char *n
 	return 0;
 }
 
-int flags_parse(const struct flag *flags, bool stops, int argc, char **argv, json_t *values,
-		struct error *error)
+int flags_parse(const struct flag *flags, enum flags_style style, int argc, char **argv, json_t *values, struct error *error)
 {
 	int count = 0;
 
@@ -121,13 +140,12 @@ int flags_parse(const struct flag *flags, bool stops, int argc, char **argv, jso
 
 		if (argv[i][0] != '-' || !argv[i][1]) {
 			argv[count++] = argv[i];
-			if (!stops)
+			if (style != FLAGS_FIRST)
 				continue;
 			next = NULL;
 		} else if (strcmp(argv[i], "--")) {
-			used = argv[i][1] == '-'
-				   ? parse_long(flags, argv[i] + 2, next, values, error)
-				   : parse_short(flags, argv[i] + 1, next, values, error);
+			used = argv[i][1] == '-' ? parse_long(flags, style, argv[i] + 2, next, values, error)
+						 : parse_short(flags, argv[i] + 1, next, values, error);
 			if (used < 0)
 				return used;
 			i += used;
@@ -137,4 +155,15 @@ int flags_parse(const struct flag *flags, bool stops, int argc, char **argv, jso
 			argv[count++] = argv[i];
 	}
 	return count;
+}
+
+bool flags_take_next_word(const struct flag *flags, const char *word)
+{
+	const struct flag *flag = NULL;
+
+	if (word[1] == '-' && word[2])
+		flag = find_abbreviated(flags, word + 2, strlen(word + 2));
+	else if (word[1] && !word[2])
+		flag = find_letter(flags, word[1]);
+	return flag && flag->kind->type;
 }
