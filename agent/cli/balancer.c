@@ -7,9 +7,8 @@
 
 #include "agent/balancer/commands.h"
 #include "agent/cli/api.h"
-#include "agent/cli/output/table.h"
+#include "agent/show/directors.h"
 #include "agent/show/local_view.h"
-#include "control/base/cleanup.h"
 #include "control/base/host_port.h"
 #include "control/base/json_auto.h"
 
@@ -145,90 +144,28 @@ static int drain(struct cli *cli)
 	return 0;
 }
 
-/* NULL: the director agrees with the row. */
-static const char *dissent_of(const json_t *director, const json_t *row)
-{
-	const char *reason = json_text(director, "reason");
-
-	if (reason)
-		return reason;
-	if (!json_equal(json_object_get(director, "state"), json_object_get(row, "state")))
-		return json_text(director, "state");
-	if (json_number_or(director, "weight", 0) != json_number_or(row, "weight", 0))
-		return "another weight";
-	return NULL;
-}
-
-/* Directors that say the same come together. */
-static void print_dissent(const json_t *row, FILE *out)
-{
-	AUTO_JSON json_t *notes = json_object();
-	const char *text, *before = "";
-	json_t *director, *nodes;
-	size_t i;
-
-	json_array_foreach (json_object_get(row, "directors"), i, director) {
-		text = dissent_of(director, row);
-		if (text)
-			json_object_set_new(notes, text,
-					    json_sprintf("%s, %s", json_text(notes, text) ?: "", json_text(director, "node")));
-	}
-	json_object_foreach (notes, text, nodes) {
-		fprintf(out, "%s%s: %s", before, json_string_value(nodes) + strlen(", "), text);
-		before = "; ";
-	}
-}
-
-static void print_servers(const json_t *rows)
-{
-	AUTO_FREE char *text = NULL;
-	const json_t *row;
-	size_t i, size;
-	FILE *out = open_memstream(&text, &size);
-
-	if (!out)
-		return;
-	fputs("SERVICE\tSERVER\tSTATE\tWEIGHT\tACTIVE\tUP ON\tNOTE\n", out);
-	json_array_foreach (rows, i, row) {
-		fprintf(out, "%s\t%s", json_text(row, "service"), json_text(row, "server"));
-		if (json_text(row, "name"))
-			fprintf(out, " (%s)", json_text(row, "name"));
-		fprintf(out, "\t%s\t%lld\t%lld\t%lld of %zu nodes\t", json_text(row, "state"), json_number_or(row, "weight", 0),
-			json_number_or(row, "connections", 0), json_number_or(row, "up", 0),
-			json_array_size(json_object_get(row, "directors")));
-		print_dissent(row, out);
-		fputc('\n', out);
-	}
-	if (!fclose(out))
-		table_write(text, stdout);
-}
-
 static int list(struct cli *cli)
 {
 	AUTO_JSON json_t *rows = NULL;
 
-	if (get_servers(cli, cli->arg_count ? cli->args[0] : NULL, &rows))
+	if (get_servers(cli, cli_service(cli), &rows))
 		return cli_fail_api(cli);
-	if (cli->json)
-		return cli_print_json(json_incref(rows));
-	print_servers(rows);
-	return 0;
+	return directors_print(rows, cli->json);
 }
 
-static void print_cluster(const struct endpoint *endpoint, const char *service)
+/* NULL: this node is no manager, or has no leader. */
+static json_t *ask_directors(const struct endpoint *endpoint, const char *service)
 {
 	const struct cli cli = {.api = api_open(endpoint)};
-	AUTO_JSON json_t *rows = NULL;
+	json_t *rows = NULL;
 
-	fflush(stdout);
 	if (!cli.api)
-		return;
+		return NULL;
 	api_set_timeout(cli.api, SERVERS_MS);
-	if (!get_servers(&cli, service, &rows) && json_array_size(rows)) {
-		puts("\nOn all directors:");
-		print_servers(rows);
-	}
+	if (get_servers(&cli, service, &rows))
+		rows = NULL;
 	api_close(cli.api);
+	return rows;
 }
 
 static void print_scaling(const struct endpoint *endpoint, const char *service)
@@ -261,22 +198,24 @@ static void print_scaling(const struct endpoint *endpoint, const char *service)
 	api_close(api);
 }
 
-/* This node's tables, and then what only the cluster knows. */
+static bool adds_cluster(const struct cli *cli)
+{
+	return !cli->json && !cli_true(cli, "local");
+}
+
 static int list_backends(struct cli *cli)
 {
-	const int status = local_view_backends(cli);
+	AUTO_JSON json_t *rows = adds_cluster(cli) ? ask_directors(cli->endpoint, cli_service(cli)) : NULL;
 
-	if (!status && !cli->json && !cli_true(cli, "local"))
-		print_cluster(cli->endpoint, cli->arg_count ? cli->args[0] : NULL);
-	return status;
+	return local_view_backends(cli, rows);
 }
 
 static int list_services(struct cli *cli)
 {
 	const int status = local_view_services(cli);
 
-	if (!status && !cli->json && !cli_true(cli, "local"))
-		print_scaling(cli->endpoint, cli->arg_count ? cli->args[0] : NULL);
+	if (!status && adds_cluster(cli))
+		print_scaling(cli->endpoint, cli_service(cli));
 	return status;
 }
 

@@ -150,7 +150,7 @@ int tasks_print(struct cli *cli, const json_t *tasks)
 
 const struct flag task_flags[] = {
     {"filter", 'f', &flag_filter, "Only tasks that fit: name=value"},
-    {"format", 0, &flag_string, "Print by a template"},
+    {"format", 0, &flag_string, "table, json, or a template"},
     {"no-resolve", 0, &flag_bool, "Show IDs in place of names"},
     {"no-trunc", 0, &flag_bool, "Show everything in full"},
     {"quiet", 'q', &flag_bool, "Only task IDs"},

@@ -40,6 +40,11 @@ const json_t *cli_list(const struct cli *cli, const char *flag)
 	return json_object_get(cli->flags, flag);
 }
 
+const char *cli_service(const struct cli *cli)
+{
+	return cli->arg_count ? cli->args[0] : NULL;
+}
+
 int cli_fail(const struct cli *cli, const char *format, ...)
 {
 	va_list args;

@@ -62,6 +62,9 @@ bool cli_given(const struct cli *cli, const char *flag);
 /* A list, never NULL; borrowed. */
 const json_t *cli_list(const struct cli *cli, const char *flag);
 
+/* For a command whose only argument is [SERVICE]; NULL: it is not given. */
+const char *cli_service(const struct cli *cli);
+
 /* Prints to stderr and returns 1, so that `return cli_fail(...)` reads well. */
 __attribute__((format(printf, 2, 3))) int cli_fail(const struct cli *cli, const char *format, ...);
 /* The same for wrong usage: it says where the help is, and returns EXIT_USAGE. */

@@ -12,6 +12,7 @@
 #include "dataplane/kernel/load/ownership.h"
 #include "dataplane/status.h"
 #include "agent/show/addresses.h"
+#include "agent/show/directors.h"
 #include "agent/show/doctor/doctor.h"
 #include "agent/show/family.h"
 #include "agent/show/local_view.h"
@@ -111,40 +112,52 @@ static int trace(const struct show *s)
 	return trace_packet(s, &t);
 }
 
-int local_view_open(const struct cli *cli, const char *service, int (*run)(const struct show *show))
+static int run_if_known(const struct show *s, int (*run)(const struct show *show))
 {
-	struct show show = {
-	    .cli = cli, .pin_dir = cli->pin_dir, .json = cli->json, .limit = (uint64_t)cli_number(cli, "limit"), .filter = service};
+	/* The cluster has answered for the service, or watch says itself what is wrong. */
+	if (!s->filter || s->directors || run == show_watch || show_knows_service(s))
+		return run(s);
+	return cli_fail(s->cli, "%s: this node has no service %.100s; `%s services` lists its services", s->cli->program, s->filter,
+			s->cli->program);
+}
+
+/* s has the command, and maybe a filter and the directors. */
+static int open_and_run(struct show *s, int (*run)(const struct show *show))
+{
+	const struct cli *cli = s->cli;
 	struct error error = {0};
 	int status;
 
-	if (dp_view_open(cli->pin_dir, cli->run_dir, &show.view, &error))
+	if (dp_view_open(cli->pin_dir, cli->run_dir, &s->view, &error))
 		return cli_fail(cli, "fairlead: %s", error.message);
-	show.tables = dp_view_tables(show.view);
-	show.names = names_load(cli->run_dir);
-	if (show.names && !server_list_read(&show.servers, show.view, show.names, cli->run_dir))
-		status = run(&show);
+	s->pin_dir = cli->pin_dir;
+	s->json = cli->json;
+	s->limit = (uint64_t)cli_number(cli, "limit");
+	s->tables = dp_view_tables(s->view);
+	s->names = names_load(cli->run_dir);
+	if (s->names && !server_list_read(&s->servers, s->view, s->names, cli->run_dir))
+		status = run_if_known(s, run);
 	else
 		status = cli_fail(cli, "fairlead: out of memory");
-	server_list_free(&show.servers);
-	names_free(show.names);
-	dp_view_close(show.view);
+	server_list_free(&s->servers);
+	names_free(s->names);
+	dp_view_close(s->view);
 	return status;
 }
 
-static const char *service_of(const struct cli *cli)
+int local_view_open(const struct cli *cli, const char *service, int (*run)(const struct show *show))
 {
-	return cli->arg_count ? cli->args[0] : NULL;
+	return open_and_run(&(struct show){.cli = cli, .filter = service}, run);
 }
 
 int local_view_services(struct cli *cli)
 {
-	return local_view_open(cli, service_of(cli), show_services);
+	return local_view_open(cli, cli_service(cli), show_services);
 }
 
-int local_view_backends(struct cli *cli)
+int local_view_backends(struct cli *cli, const json_t *directors)
 {
-	return local_view_open(cli, service_of(cli), show_backends);
+	return open_and_run(&(struct show){.cli = cli, .filter = cli_service(cli), .directors = directors}, show_backends);
 }
 
 int local_view_trace(struct cli *cli)
@@ -152,9 +165,14 @@ int local_view_trace(struct cli *cli)
 	return local_view_open(cli, NULL, trace);
 }
 
+static int backends(struct cli *cli)
+{
+	return local_view_backends(cli, NULL);
+}
+
 static int servers(struct cli *cli)
 {
-	return local_view_open(cli, service_of(cli), show_backends);
+	return local_view_open(cli, cli_service(cli), show_as_director);
 }
 
 static int addresses(struct cli *cli)
@@ -164,7 +182,7 @@ static int addresses(struct cli *cli)
 
 static int flows(struct cli *cli)
 {
-	return local_view_open(cli, service_of(cli), show_flows);
+	return local_view_open(cli, cli_service(cli), show_flows);
 }
 
 static int counters(struct cli *cli)
@@ -184,7 +202,7 @@ static int dataplane(struct cli *cli)
 
 static int watch(struct cli *cli)
 {
-	return local_view_open(cli, service_of(cli), show_watch);
+	return local_view_open(cli, cli_service(cli), show_watch);
 }
 
 static int doctor(struct cli *cli)
@@ -288,7 +306,7 @@ const struct command local_view_commands[] = {
     {"services", "[SERVICE]", "List the published ports, their forwarding and their usable backends", .args_max = 1,
      .on_node = local_view_services, .topic = TOPIC_SHOW, .example = "services"},
     {"backends", "[SERVICE]", "List this node's backends: state, health, weight, connections, traffic", .args_max = 1,
-     .on_node = local_view_backends, .topic = TOPIC_SHOW, .example = "backends web"},
+     .on_node = backends, .topic = TOPIC_SHOW, .example = "backends web"},
     {"server ls", "[SERVICE]", "List the servers as all directors see them", .args_max = 1, .on_node = servers, .topic = TOPIC_SHOW,
      .details = "In static mode and with --local, this node is the only director that is asked.", .example = "server ls web"},
     {"addresses", "", "List the announced addresses: holders, routes and conflicts", .on_node = addresses, .topic = TOPIC_SHOW,

@@ -12,7 +12,8 @@ extern const struct command local_view_commands[];
 
 /* For the rows that extend these commands. */
 int local_view_services(struct cli *cli);
-int local_view_backends(struct cli *cli);
+/* directors: as in struct show. */
+int local_view_backends(struct cli *cli, const json_t *directors);
 int local_view_trace(struct cli *cli);
 
 struct show;

@@ -7,7 +7,10 @@
 #include <string.h>
 #include <time.h>
 
+#include "agent/show/directors.h"
 #include "agent/show/outcomes.h"
+#include "control/base/cleanup.h"
+#include "control/base/json_auto.h"
 #include "lbtables/director/ends.h"
 #include "lbtables/director/lb_director_host.h"
 
@@ -49,7 +52,7 @@ bool show_has_servers(const struct show *s)
 	for (uint32_t i = 0; i < s->servers.count; i++)
 		if (is_wanted(s, s->servers.rows[i].service))
 			return true;
-	return false;
+	return json_array_size(s->directors);
 }
 
 bool show_has_servers_alone(const struct show *s)
@@ -129,48 +132,123 @@ static json_t *server_json(const struct server_row *row)
 			 show_override_json(row->known));
 }
 
-static void print_server(const struct server_row *row, int service_width, int name_width)
+/* The table of `backends`. In a cluster it joins this node's rows with those of all directors. */
+struct server_table {
+	const struct show *show;
+	json_t *unprinted; /* the directors' rows, by key_of; NULL: the table has no columns for them */
+	int service_width, name_width, health_width;
+};
+
+enum { KEY_SIZE = SERVER_SERVICE_SIZE + 320 }; /* a server without an address has its name of DNS */
+
+static const char *key_of(const char *service, const char *server, char key[KEY_SIZE])
 {
-	char health[SERVER_HEALTH_SIZE], replies[SPAN_SIZE] = "-";
+	snprintf(key, KEY_SIZE, "%s %s", service ?: "", server ?: "");
+	return key;
+}
+
+static void widen(struct server_table *t, const char *service, const char *name, const char *health)
+{
+	t->service_width = show_wider(t->service_width, service ?: "");
+	t->name_width = show_wider(t->name_width, name ?: "");
+	if (t->unprinted)
+		t->health_width = show_wider(t->health_width, health ?: "");
+}
+
+static struct server_table measure_servers(const struct show *s)
+{
+	struct server_table t = {.show = s, .unprinted = json_array_size(s->directors) ? json_object() : NULL};
+	char health[SERVER_HEALTH_SIZE], key[KEY_SIZE];
+	json_t *told;
+	size_t i;
+
+	widen(&t, "SERVICE", "SERVER", "HEALTH");
+	for (const struct server_row *row = s->servers.rows; row < s->servers.rows + s->servers.count; row++) {
+		show_server_health(row, health);
+		if (is_wanted(s, row->service))
+			widen(&t, row->service, row->name, health);
+	}
+	json_array_foreach (s->directors, i, told) {
+		widen(&t, json_text(told, "service"), json_text(told, "server"), directors_common_reason(told));
+		json_object_set(t.unprinted, key_of(json_text(told, "service"), json_text(told, "server"), key), told);
+	}
+	return t;
+}
+
+/* health: what the row says already. */
+static void print_directors(const json_t *told, const char *health)
+{
+	const char *reason = directors_common_reason(told);
+	AUTO_FREE char *note = directors_dissent(told);
+	char up[DIRECTORS_UP_SIZE];
+
+	directors_up_on(told, up);
+	printf("  %s", up);
+	if (note && *note && !(reason && strstr(health, reason)))
+		printf("  %s", note);
+}
+
+static void print_server(const struct server_table *t, const struct server_row *row)
+{
+	char health[SERVER_HEALTH_SIZE], replies[SPAN_SIZE] = "-", key[KEY_SIZE];
+	const json_t *told = json_object_get(t->unprinted, key_of(row->service, row->name, key));
 
 	show_server_health(row, health);
 	if (row->entry.forward < LB_FORWARD_DR)
 		snprintf(replies, sizeof(replies), "%" PRIu64, row->traffic.tx_bytes);
-	printf("%-*s  %-*s  %-7s  %-8s %6u %7u %8u %11" PRIu64 " %12" PRIu64 " %12s  %s%s", service_width,
-	       *row->service ? row->service : "-", name_width, row->name, director_forward_name(row->entry.forward), row->state,
-	       row->entry.weight, row->active, row->inactive, row->traffic.flows, row->traffic.rx_bytes, replies,
-	       *health ? health : "-", row->backup ? "  (backup)" : "");
+	printf("%-*s  %-*s  %-7s  %-8s %6u %7u %8u %11" PRIu64 " %12" PRIu64 " %12s  %-*s", t->service_width,
+	       *row->service ? row->service : "-", t->name_width, row->name, director_forward_name(row->entry.forward), row->state,
+	       row->entry.weight, row->active, row->inactive, row->traffic.flows, row->traffic.rx_bytes, replies, t->health_width,
+	       *health ? health : "-");
+	if (told) {
+		print_directors(told, health);
+		json_object_del(t->unprinted, key);
+	}
+	if (row->backup)
+		fputs("  (backup)", stdout);
 	show_override(row->known);
+	show_outcomes(outcomes_of_row(t->show, row));
+	putchar('\n');
 }
 
-static int wider(int width, const char *text)
+/* A server that only other nodes have. */
+static void print_others_server(const struct server_table *t, const json_t *told)
 {
-	return (int)strlen(text) > width ? (int)strlen(text) : width;
+	const char *health = directors_common_reason(told) ?: "-";
+
+	printf("%-*s  %-*s  %-7s  %-8s %6lld %7s %8s %11s %12s %12s  %-*s", t->service_width, json_text(told, "service") ?: "-",
+	       t->name_width, json_text(told, "server") ?: "-", "-", directors_status(told), json_number_or(told, "weight", 0), "-",
+	       "-", "-", "-", "-", t->health_width, health);
+	print_directors(told, health);
+	putchar('\n');
+}
+
+static void print_servers(const struct show *s)
+{
+	const struct server_table t = measure_servers(s);
+	const char *key;
+	json_t *told;
+
+	printf("%-*s  %-*s  %-7s  %-8s %6s %7s %8s %11s %12s %12s  %-*s%s\n", t.service_width, "SERVICE", t.name_width, "SERVER",
+	       "FORWARD", "STATE", "WEIGHT", "ACTIVE", "INACTIVE", "CONNECTIONS", "BYTES IN", "BYTES OUT", t.health_width, "HEALTH",
+	       t.unprinted ? "  UP ON" : "");
+	for (const struct server_row *row = s->servers.rows; row < s->servers.rows + s->servers.count; row++)
+		if (is_wanted(s, row->service))
+			print_server(&t, row);
+	json_object_foreach (t.unprinted, key, told)
+		print_others_server(&t, told);
+	json_decref(t.unprinted);
 }
 
 void show_servers(const struct show *s, json_t *all)
 {
-	const struct server_row *end = s->servers.rows + s->servers.count;
-	int service_width = wider(0, "SERVICE"), name_width = wider(0, "SERVER");
-
-	for (const struct server_row *row = s->servers.rows; row < end; row++) {
-		service_width = wider(service_width, row->service);
-		name_width = wider(name_width, row->name);
+	if (!s->json) {
+		print_servers(s);
+		return;
 	}
-	if (!s->json)
-		printf("%-*s  %-*s  %-7s  %-8s %6s %7s %8s %11s %12s %12s  %s\n", service_width, "SERVICE", name_width, "SERVER",
-		       "FORWARD", "STATE", "WEIGHT", "ACTIVE", "INACTIVE", "CONNECTIONS", "BYTES IN", "BYTES OUT", "HEALTH");
-	for (const struct server_row *row = s->servers.rows; row < end; row++) {
-		if (!is_wanted(s, row->service))
-			continue;
-		if (s->json) {
+	for (const struct server_row *row = s->servers.rows; row < s->servers.rows + s->servers.count; row++)
+		if (is_wanted(s, row->service))
 			json_array_append_new(all, with_outcomes(server_json(row), outcomes_of_row(s, row)));
-			continue;
-		}
-		print_server(row, service_width, name_width);
-		show_outcomes(outcomes_of_row(s, row));
-		putchar('\n');
-	}
 }
 
 const char *show_server_flow_state(uint64_t word)
@@ -280,29 +358,4 @@ void show_server_flows(const struct show *s, json_t *all, uint64_t shown)
 		shown++;
 	}
 	free((void *)by_id);
-}
-
-static void print_usage(const char *table, uint64_t used, uint64_t entries, size_t bytes)
-{
-	printf("%-10s %12" PRIu64 " %12" PRIu64 " %12" PRIu64 "\n", table, used, entries, entries * bytes);
-}
-
-void show_servers_usage(const struct show *s)
-{
-	const struct lb_director_tables *t = &s->tables->director;
-	uint64_t conns = 0, pools = 0, cells = 0;
-
-	if (!t->director)
-		return;
-	for (uint32_t i = 0; i < t->groups; i++)
-		conns += (uint64_t)__builtin_popcountll(lb_read_once(&t->tags[i]) & 0x8080808080808080ULL);
-	for (const struct lb_pool *pool = t->pools; pool < t->pools + LB_POOLS_MAX; pool++) {
-		pools += pool->name != 0;
-		cells += (uint64_t)lb_run_count(pool->members) + lb_run_count(pool->ring);
-	}
-	print_usage("conns", conns, (uint64_t)t->groups * LB_CONN_WAYS,
-		    sizeof(*t->conns) + 1 + (t->ipv6.conns ? sizeof(*t->ipv6.conns) : 0));
-	print_usage("pools", pools, t->pool_count ? t->pool_count : LB_POOLS_MAX, sizeof(*t->pools));
-	print_usage("servers", s->servers.count, t->server_count ? t->server_count : LB_SERVERS_MAX, sizeof(*t->servers));
-	print_usage("cells", cells, t->cell_count, sizeof(*t->cells));
 }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #ifndef FL_AGENT_SHOW_SERVERS_H
 #define FL_AGENT_SHOW_SERVERS_H
-/* The servers' part of `fairlead services`, `backends`, `flows` and `usage`. On a node without servers it prints nothing. */
+/* The servers' part of `fairlead services`, `backends` and `flows`. On a node without servers it prints nothing. */
 #include "agent/show/show.h"
 
 /* Of a frontend with servers: the ways of forwarding that they use, as "fullnat,local". */
@@ -16,7 +16,6 @@ bool show_has_servers_alone(const struct show *s);
 /* These print a table with its head, or append to all for JSON. shown: the flows that count towards the limit. */
 void show_servers(const struct show *s, json_t *all);
 void show_server_flows(const struct show *s, json_t *all, uint64_t shown);
-void show_servers_usage(const struct show *s);
 
 /* A flow's state in a word. word: of struct lb_conn. */
 const char *show_server_flow_state(uint64_t word);

@@ -8,11 +8,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/command/command.h"
 #include "agent/show/outcomes.h"
 #include "agent/show/servers.h"
 #include "control/base/clock.h"
 #include "dataplane/vtep6.h"
-#include "lbtables/write/flows.h"
 #include "lbtables/write/frontends.h"
 #include "lbtables/mesh/lb_backend.h"
 #include "lbtables/lb_reason_text.h"
@@ -48,11 +48,7 @@ const char *show_mac(const uint8_t m[6])
 
 int show_json(json_t *value)
 {
-	int failed = json_dumpf(value, stdout, JSON_INDENT(2));
-
-	puts("");
-	json_decref(value);
-	return failed ? 1 : 0;
+	return cli_print_json(value);
 }
 
 void show_override(const struct names_backend *known)
@@ -65,6 +61,11 @@ json_t *show_override_json(const struct names_backend *known)
 {
 	return known && *known->file_state ? json_pack("{s:s,s:i}", "state", known->file_state, "weight", (int)known->file_weight)
 					   : NULL;
+}
+
+int show_wider(int width, const char *text)
+{
+	return (int)strlen(text) > width ? (int)strlen(text) : width;
 }
 
 uint64_t show_now_ns(void)
@@ -104,6 +105,31 @@ static uint32_t backends_of(const struct show *s, const struct lb_ring *r)
 static bool is_shown(const struct show *s, const struct frontend *f)
 {
 	return f->port.ring && f->port.ring < s->tables->ring_count && show_is_wanted(s, service_name(s, f));
+}
+
+static bool names_have_service(const struct show *s)
+{
+	size_t backend_count, task_count, vip_count;
+	const struct names_backend *backends = names_backends(s->names, &backend_count);
+	const struct names_task *tasks = names_tasks(s->names, &task_count);
+	const struct names_vip *vips = names_vips(s->names, &vip_count);
+	bool found = false;
+
+	for (size_t i = 0; i < backend_count; i++)
+		found |= show_is_wanted(s, backends[i].service);
+	for (size_t i = 0; i < task_count; i++)
+		found |= show_is_wanted(s, tasks[i].backend.service);
+	for (size_t i = 0; i < vip_count; i++)
+		found |= show_is_wanted(s, vips[i].service);
+	return found;
+}
+
+bool show_knows_service(const struct show *s)
+{
+	FRONTENDS_FOR_EACH (s->tables, f)
+		if (is_shown(s, &f))
+			return true;
+	return show_has_servers(s) || names_have_service(s);
 }
 
 /* BALANCING_IPV*. 0: the frontend is in its twin's row. */
@@ -175,55 +201,121 @@ static json_t *with_servers(const struct show *s, const struct frontend *f, json
 	return service;
 }
 
-/* Only a node with IPv6 has the column of families. */
-static void begin_row(const struct show *s, const char *service, int width, const char *published, const char *families)
+/* A column is left out if no row would have anything in it. */
+struct service_columns {
+	int published_width;
+	int forward_width; /* 0: no service has servers */
+	bool has_rings;    /* some service has tasks or namespaces */
+};
+
+enum { NUMBER_SIZE = 24 };
+
+struct service_cells {
+	const char *service, *published, *families, *forward, *way_back, *access, *options;
+	char target[NUMBER_SIZE], generation[NUMBER_SIZE], live[NUMBER_SIZE], ring_size[NUMBER_SIZE], backends[NUMBER_SIZE];
+	char checksum[NUMBER_SIZE];
+};
+
+static struct service_columns measure_services(const struct show *s)
 {
-	printf("%-20s %-*s ", service, width, published);
-	if (s->tables->ipv6.config)
-		printf("%-9s ", families);
+	struct service_columns columns = {.published_width = 10};
+	char forwards[SERVERS_FORWARDS_SIZE];
+
+	FRONTENDS_FOR_EACH (s->tables, f) {
+		uint32_t pool;
+
+		if (!is_shown(s, &f))
+			continue;
+		columns.published_width = show_wider(columns.published_width, frontends_text(s->tables, &f).text);
+		pool = server_list_pool_of(s->tables, &f);
+		columns.has_rings |= !pool;
+		if (!pool)
+			continue;
+		show_servers_forwards(s, pool, forwards);
+		columns.forward_width = show_wider(show_wider(columns.forward_width, "FORWARD"), forwards);
+	}
+	return columns;
 }
 
-static void service_row(const struct show *s, const struct frontend *f, int width)
+static void print_service(const struct show *s, const struct service_columns *columns, const struct service_cells *c)
+{
+	printf("%-20s %-*s ", c->service, columns->published_width, c->published);
+	if (s->tables->ipv6.config)
+		printf("%-9s ", c->families);
+	printf("%-6s ", c->target);
+	if (columns->forward_width)
+		printf("%-*s ", columns->forward_width, c->forward);
+	if (columns->has_rings)
+		printf("%-9s %10s %4s ", c->way_back, c->generation, c->live);
+	printf("%9s %8s  ", c->ring_size, c->backends);
+	if (columns->has_rings)
+		printf("%-8s  ", c->checksum);
+	printf("%-10s  %s", c->access, c->options);
+}
+
+static void fill_ring_cells(const struct show *s, const struct frontend *f, struct service_cells *c)
 {
 	const struct lb_ring *r = &s->tables->rings[f->port.ring];
-	const char *name = service_name(s, f);
-	struct balancing options = *names_options_of(s->names, name);
-	const uint32_t pool = server_list_pool_of(s->tables, f);
-	const char *access = is_restricted(s, f) ? "restricted" : "open";
-	char line[BALANCING_LINE_SIZE], forwards[SERVERS_FORWARDS_SIZE], usable[32];
 
-	begin_row(s, or_dash(name), width, frontends_text(s->tables, f).text, balancing_families_text(families_of(s, f)));
+	c->way_back = f->port.flags & LB_PORT_DSR ? "dsr" : "symmetric";
+	snprintf(c->generation, NUMBER_SIZE, "%u", r->generation);
+	snprintf(c->live, NUMBER_SIZE, "%u", frontends_generations(s->tables, f->port.ring));
+	snprintf(c->ring_size, NUMBER_SIZE, "%u", r->size);
+	snprintf(c->backends, NUMBER_SIZE, "%u", backends_of(s, r));
+	snprintf(c->checksum, NUMBER_SIZE, "%08x", r->checksum);
+}
+
+static void fill_pool_cells(const struct show *s, uint32_t pool, struct service_cells *c)
+{
+	const struct server_pool *p = &s->servers.pools[pool];
+
+	snprintf(c->ring_size, NUMBER_SIZE, "%u", pool_ring_size(s, pool));
+	snprintf(c->backends, NUMBER_SIZE, "%u/%u", p->primaries + p->backups, show_servers_count(s, pool));
+}
+
+static void service_row(const struct show *s, const struct frontend *f, const struct service_columns *columns)
+{
+	const char *name = service_name(s, f);
+	const uint32_t pool = server_list_pool_of(s->tables, f);
+	const struct frontend_text published = frontends_text(s->tables, f);
+	struct balancing options = *names_options_of(s->names, name);
+	char line[BALANCING_LINE_SIZE], forwards[SERVERS_FORWARDS_SIZE] = "";
+	struct service_cells cells = {.service = or_dash(name),
+				      .published = published.text,
+				      .families = balancing_families_text(families_of(s, f)),
+				      .way_back = "-",
+				      .access = is_restricted(s, f) ? "restricted" : "open",
+				      .generation = "-",
+				      .live = "-",
+				      .checksum = "-"};
+
 	options.address_count = options.address6_count = options.dsr = 0; /* they have columns of their own */
 	if (s->tables->ipv6.config)
 		options.families = 0;
 	balancing_format_line(&options, line);
+	cells.options = *line ? line : "-";
+	snprintf(cells.target, NUMBER_SIZE, "%u", ntohs(f->port.target_port_be));
 	if (pool) {
 		show_servers_forwards(s, pool, forwards);
-		snprintf(usable, sizeof(usable), "%u/%u", s->servers.pools[pool].primaries + s->servers.pools[pool].backups,
-			 show_servers_count(s, pool));
-		printf("%-6u %-18s - %4s %9u %8s  %-8s  %-10s  %s", ntohs(f->port.target_port_be), forwards, "-",
-		       pool_ring_size(s, pool), usable, "-", access, *line ? line : "-");
-		return;
+		fill_pool_cells(s, pool, &cells);
+	} else {
+		fill_ring_cells(s, f, &cells);
 	}
-	printf("%-6u %-9s %10u %4u %9u %8u  %08x  %-10s  %s", ntohs(f->port.target_port_be),
-	       f->port.flags & LB_PORT_DSR ? "dsr" : "symmetric", r->generation, frontends_generations(s->tables, f->port.ring),
-	       r->size, backends_of(s, r), r->checksum, access, *line ? line : "-");
+	cells.forward = *forwards ? forwards : "-";
+	print_service(s, columns, &cells);
 }
 
 int show_services(const struct show *s)
 {
+	static const struct service_cells heads = {"SERVICE",   "PUBLISHED", "FAMILIES", "FORWARD",    "RETURN",
+						   "ACCESS",    "OPTIONS",   "TARGET",   "GENERATION", "LIVE",
+						   "RING SIZE", "BACKENDS",  "CHECKSUM"};
+	const struct service_columns columns = measure_services(s);
 	json_t *all = json_array();
-	int width = 10;
 
-	FRONTENDS_FOR_EACH (s->tables, f) {
-		const int length = (int)strlen(frontends_text(s->tables, &f).text);
-
-		width = length > width ? length : width;
-	}
 	if (!s->json) {
-		begin_row(s, "SERVICE", width, "PUBLISHED", "FAMILIES");
-		printf("%-6s %-9s %10s %4s %9s %8s  %-8s  %-10s  %s\n", "TARGET", "RETURN", "GENERATION", "LIVE", "RING SIZE",
-		       "BACKENDS", "CHECKSUM", "ACCESS", "OPTIONS");
+		print_service(s, &columns, &heads);
+		putchar('\n');
 	}
 	FRONTENDS_FOR_EACH (s->tables, f) {
 		if (!is_shown(s, &f) || !families_of(s, &f))
@@ -234,7 +326,7 @@ int show_services(const struct show *s)
 		}
 		if (!frontends_range(s->tables, &f))
 			continue;
-		service_row(s, &f, width);
+		service_row(s, &f, &columns);
 		show_outcomes(outcomes_of_frontend(s, &f));
 		putchar('\n');
 	}
@@ -442,49 +534,5 @@ int show_counters(const struct show *s)
 	if (s->json)
 		return show_json(all);
 	json_decref(all);
-	return 0;
-}
-
-static void flow_table_row(const struct flow_table *table)
-{
-	uint64_t flows = 0;
-
-	for (uint32_t i = 0; i < table->capacity; i++)
-		for (int w = 0; w < LB_WAYS; w++)
-			flows += lb_read_once(&flow_table_bucket(table, i)->way[w].key) != 0;
-	printf("%-10s %12" PRIu64 " %12u %12zu\n", table->ipv6 ? "flows6" : "flows", flows, table->capacity * LB_WAYS,
-	       table->capacity * (table->ipv6 ? sizeof(struct lb_flow_bucket6) : sizeof(struct lb_flow_bucket)));
-}
-
-static void addresses6_row(const struct lb_address6 *addresses)
-{
-	uint32_t used = 0;
-
-	for (uint32_t id = 1; id < LB_ADDRESSES6_MAX; id++)
-		used += addresses[id].addr.half[0] != 0;
-	printf("%-10s %12u %12u %12zu\n", "addresses6", used, LB_ADDRESSES6_MAX - 1, LB_ADDRESSES6_MAX * sizeof(*addresses));
-}
-
-int show_usage(const struct show *s)
-{
-	const struct lb_tables *t = s->tables;
-	char uplink[IF_NAMESIZE];
-
-	printf("%-10s %12s %12s %12s\n", "TABLE", "USED", "ENTRIES", "BYTES");
-	FLOW_TABLES_FOR_EACH(t, table)
-		flow_table_row(&table);
-	printf("%-10s %12s %12u %12zu\n", "ports", "", lb_tables_port_count(t), lb_tables_port_count(t) * sizeof(*t->ports));
-	if (t->ipv6.config)
-		addresses6_row(t->ipv6.addresses);
-	printf("%-10s %12s %12u %12zu\n", "rings", "", t->ring_count,
-	       t->ring_count * sizeof(*t->rings));
-	printf("%-10s %12s %12u %12zu\n", "slots", "", t->slot_count,
-	       t->slot_count * sizeof(*t->slots));
-	printf("%-10s %12s %12u %12zu\n", "backends", "", t->backend_count,
-	       t->backend_count * sizeof(*t->backends));
-	printf("%-10s %12s %12u %12zu\n", "index", "", t->index_buckets * LB_WAYS,
-	       t->index_buckets * sizeof(*t->index));
-	show_servers_usage(s);
-	printf("uplink: %s, %s, MTU %u\n", show_uplink_name(s, uplink), show_uplink_mode(s), t->config->uplink_mtu);
 	return 0;
 }

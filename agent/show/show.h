@@ -19,6 +19,7 @@ struct show {
 	bool json;
 	uint64_t limit;     /* flows, packets: at most so many; 0: no limit */
 	const char *filter; /* service's name; NULL: all */
+	const json_t *directors; /* backends: the cluster's rows (directors.h); NULL: it was not asked, or did not tell */
 };
 
 int show_services(const struct show *s);
@@ -30,6 +31,8 @@ int show_dataplane(const struct show *s);
 
 /* Does --service let it through? service may be NULL. */
 bool show_is_wanted(const struct show *s, const char *service);
+/* Whether the filter names a service that this node publishes, or has backends or tasks of. */
+bool show_knows_service(const struct show *s);
 /* Are there servers to list? Their table follows that of the other backends, if there are both. */
 bool show_begin_servers(const struct show *s);
 
@@ -38,6 +41,8 @@ int show_json(json_t *value);
 /* What the mesh file says of a backend that the operator has changed. With NULL: nothing, and NULL. */
 void show_override(const struct names_backend *known);
 json_t *show_override_json(const struct names_backend *known);
+/* The width of a column that also holds this text. */
+int show_wider(int width, const char *text);
 /* The data plane's clock. */
 uint64_t show_now_ns(void);
 /* Text of an address, for one call of printf (eight buffers in turn). */

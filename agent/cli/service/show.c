@@ -9,6 +9,7 @@
 #include "agent/cli/listing.h"
 #include "agent/cli/output/human.h"
 #include "agent/cli/resolve.h"
+#include "agent/cli/service/servers.h"
 
 static const json_t *mode_of(const json_t *service, const char *name)
 {
@@ -119,6 +120,14 @@ static int by_name(const void *a, const void *b)
 			       json_text(*(json_t *const *)b, "Name"));
 }
 
+/* Scripts read the other forms, which keep Docker's fields. */
+static bool is_standard_table(const struct cli *cli)
+{
+	const char *format = cli_text(cli, "format");
+
+	return !cli_true(cli, "quiet") && (!*format || !strcmp(format, "table"));
+}
+
 int service_print_all(struct cli *cli, const json_t *services)
 {
 	static const struct column columns[] = {
@@ -146,6 +155,8 @@ int service_print_all(struct cli *cli, const json_t *services)
 				    mode_name(service), "Replicas", replicas_of(service), "Image",
 				    human_image(image ?: ""), "Ports", ports_of(service)));
 	}
+	if (is_standard_table(cli))
+		service_rows_count_servers(cli, services, rows);
 	listing_sort(rows, by_name);
 	return listing_print(cli, columns, "ID", rows);
 }

@@ -15,7 +15,7 @@
 #include "lbtables/director/ends.h"
 #include "lbtables/lb_reason_text.h"
 
-enum { VERDICT_SIZE = 256 };
+enum { VERDICT_SIZE = 256, READER_WAIT_S = 2 };
 
 struct watching {
 	const struct show *show;
@@ -28,27 +28,55 @@ struct watching {
 	int write_error;
 };
 
-static volatile sig_atomic_t is_stopped;
+static volatile sig_atomic_t is_stopped, has_left_reader, output_fd;
 
 static void on_interrupt(int number)
 {
 	(void)number;
 	is_stopped = 1;
+	alarm(READER_WAIT_S);
+}
+
+/* The write that waits for the reader is restarted, and then goes nowhere. So the watch ends in order. */
+static void leave_reader(int number)
+{
+	const int saved = errno, nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+
+	(void)number;
+	if (has_left_reader) /* the messages wait for the same reader */
+		dup2(nowhere, STDERR_FILENO);
+	has_left_reader = 1;
+	dup2(nowhere, output_fd);
+	close(nowhere);
+	alarm(1);
+	errno = saved;
+}
+
+/* NULL: the packet has none. */
+static const struct lb_server *server_of(const struct show *s, const struct lb_sample *sample)
+{
+	const struct lb_server *servers = s->tables->director.servers;
+
+	if (sample->hook != LB_HOOK_DIRECTOR || !servers || !sample->backend || sample->backend >= LB_SERVERS_MAX)
+		return NULL;
+	return &servers[sample->backend];
+}
+
+static struct ip_address_text address_of(const struct lb_server *server)
+{
+	return ip_address_text(ip_address_of6(director_server_address(server)));
 }
 
 /* What the reason means, and the server if the packet has one. */
 static void explain(const struct show *s, const struct lb_sample *sample, char *text, size_t size)
 {
-	const struct lb_server *servers = s->tables->director.servers;
-	const struct lb_server *server;
+	const struct lb_server *server = server_of(s, sample);
 
-	if (sample->hook != LB_HOOK_DIRECTOR || !servers || !sample->backend || sample->backend >= LB_SERVERS_MAX) {
+	if (server)
+		snprintf(text, size, "%s (%s, %s)", lb_reason_help(sample->reason), address_of(server).text,
+			 director_forward_name(server->forward));
+	else
 		snprintf(text, size, "%s", lb_reason_help(sample->reason));
-		return;
-	}
-	server = &servers[sample->backend];
-	snprintf(text, size, "%s (%s, %s)", lb_reason_help(sample->reason),
-		 ip_address_text(ip_address_of6(director_server_address(server))).text, director_forward_name(server->forward));
 }
 
 static const char *place_of(const struct lb_sample *sample)
@@ -69,6 +97,24 @@ static void print_line(const struct watching *w, const struct lb_sample *sample,
 		place_of(sample), packet->protocol, ip_endpoint_text(packet->from, packet->from_port).text,
 		ip_endpoint_text(packet->to, packet->to_port).text, packet->tcp_flags, LB_ETH_LEN + sample->length,
 		lb_reason_name(sample->reason), verdict);
+}
+
+static void print_json(const struct watching *w, const struct lb_sample *sample, const struct watched_packet *packet)
+{
+	const struct lb_server *server = server_of(w->show, sample);
+	json_t *line = json_pack(
+	    "{sf ss si ss ss ss? sI ss ss sn sn}", "time", (double)(sample->time_ns + w->unix_shift_ns) / 1e9, "place",
+	    place_of(sample), "protocol", (int)packet->protocol, "source", ip_endpoint_text(packet->from, packet->from_port).text,
+	    "destination", ip_endpoint_text(packet->to, packet->to_port).text, "tcp_flags",
+	    *packet->tcp_flags ? packet->tcp_flags : NULL, "bytes", (json_int_t)LB_ETH_LEN + sample->length, "counter",
+	    lb_reason_name(sample->reason), "meaning", lb_reason_help(sample->reason), "server", "forward");
+
+	if (server)
+		json_object_update_new(line, json_pack("{ss ss}", "server", address_of(server).text, "forward",
+						       director_forward_name(server->forward)));
+	json_dumpf(line, w->out, JSON_COMPACT | JSON_REAL_PRECISION(16));
+	fputc('\n', w->out);
+	json_decref(line);
 }
 
 static void write_packet(const struct watching *w, const struct lb_sample *sample, const uint8_t *bytes, size_t size)
@@ -101,6 +147,8 @@ static bool take_packet(void *context, const struct lb_sample *sample, const uin
 		return true;
 	if (w->options->file)
 		write_packet(w, sample, bytes, size);
+	else if (w->show->json)
+		print_json(w, sample, &packet);
 	else
 		print_line(w, sample, &packet);
 	w->seen++;
@@ -144,6 +192,8 @@ static void tell_of_gaps(const struct dp_watcher *watcher)
 		fprintf(stderr,
 			"fairlead: %" PRIu64 " packets came too fast and are missing; narrow the filters, or use --one-in\n",
 			watcher->lost);
+	if (has_left_reader)
+		fputs("fairlead: the last packets are missing, because the reader did not take them\n", stderr);
 	if (watcher->lapses)
 		fputs("fairlead: packets may be missing, because this command or its reader stood still for seconds\n", stderr);
 }
@@ -162,6 +212,8 @@ static int watch(struct watching *w, struct error *error)
 	const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)(SA_RESTART | SA_RESETHAND)};
 	int err;
 
+	output_fd = fileno(w->out);
+	sigaction(SIGALRM, &(struct sigaction){.sa_handler = leave_reader, .sa_flags = SA_RESTART}, NULL);
 	sigaction(SIGINT, &action, NULL);
 	sigaction(SIGTERM, &action, NULL);
 	if (!ignores_hangup())
@@ -185,8 +237,11 @@ int show_watch(const struct show *s)
 					      .only_dropped = cli_true(s->cli, "dropped")};
 	struct watching w = {.show = s, .options = &options};
 	struct error error = {0};
-	int err = watch_filter_make(s, &options, &w.filter, &error);
+	int err;
 
+	if (s->json && options.file)
+		return cli_misused(s->cli, "-w writes pcapng and no JSON; give one of -w and --json");
+	err = watch_filter_make(s, &options, &w.filter, &error);
 	if (!err)
 		err = open_output(options.file, &w.out, &error);
 	if (!err)

@@ -146,7 +146,12 @@ static void services_and_backends(void **state)
 	segment(4000, LB_TCP_SYN, 0);
 	segment(4001, LB_TCP_SYN, 0);
 	segment(4001, LB_TCP_RST, 0);
-	assert_shown("services", "shop 7000/tcp 80 fullnat,nat,local - - 0 2/4 - open -\n");
+	assert_shown("services", "shop 7000/tcp 80 fullnat,nat,local - - - 0 2/4 - open -\n");
+	assert_shown("services", "TARGET FORWARD RETURN GENERATION");
+	assert_shown("services shop", "SERVICE PUBLISHED TARGET FORWARD RING SIZE BACKENDS ACCESS OPTIONS\n"
+				      "shop 7000/tcp 80 fullnat,nat,local 0 2/4 open -\n");
+	assert_shown("server ls shop", "shop 10.0.0.12:8080 active 3 0 1 of 1 nodes\nshop 10.0.0.13 failed 1 0 0 of 1 nodes ");
+	assert_shown("usage --json", "\"name\": \"conns\",\n\"used\": 4,\n\"entries\": 512,\n\"bytes\": 16896\n");
 	assert_shown("services --json --service shop", "\"usable\": 2,\n\"forward\": \"fullnat,nat,local\"");
 	assert_shown("backends",
 		     "\n\nSERVICE SERVER FORWARD STATE WEIGHT ACTIVE INACTIVE CONNECTIONS BYTES IN BYTES OUT HEALTH\n"

@@ -21,7 +21,7 @@ static void services(void **state)
 	    "\"return\": \"symmetric\",\n\"generation\": 2,\n\"generations\": 2,\n\"ring_size\": "
 	    "4,\n"
 	    "\"backends\": 3,\n\"checksum\": \"00000abc\",\n\"restricted\": false");
-	assert_shown("services --service none --json", "[]");
+	assert_refused("services --service none --json", 1, "this node has no service none; `fairlead services` lists");
 	view.node.tables.ports[8000].access = 1;
 	assert_shown("services", "00000abc restricted");
 	/* A ring that is made just now. */
