@@ -56,7 +56,7 @@ struct dp_survival_text dp_survival_text(const struct dp_survival *survival)
 {
 	const bool survives = survival->reason == DP_SURVIVAL_ASSURED;
 	const char *why = reasons[survival->reason].text;
-	char subject[sizeof(struct ip_address_text)] = "";
+	char subject[sizeof("node ") + sizeof(struct ip_address_text)] = "";
 	char service[sizeof("service : ") + sizeof(survival->service)] = "";
 	struct dp_survival_text made;
 
@@ -69,7 +69,7 @@ struct dp_survival_text dp_survival_text(const struct dp_survival *survival)
 	else if (survival->reason == DP_SURVIVAL_OLD_FLOWS)
 		snprintf(subject, sizeof(subject), "%u", survival->old_flows);
 	else if (ip_address_is_set(survival->peer))
-		snprintf(subject, sizeof(subject), "%s", ip_address_text(survival->peer).text);
+		snprintf(subject, sizeof(subject), "node %s", ip_address_text(survival->peer).text);
 	snprintf(made.text, sizeof(made.text), "connections would %s the loss of this node: %s%s%s",
 		 survives ? "survive" : "not survive", service, subject, why);
 	return made;

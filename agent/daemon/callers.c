@@ -70,8 +70,7 @@ static void received(void *context, struct link *link, uint32_t kind, uint64_t c
 	const struct callers_options *parts = &caller->callers->options;
 
 	if (!may_say(caller, kind)) {
-		say(caller->callers, "%s: hung up on: it may not say that (%u)",
-		    link_peer(link)->address, kind);
+		say(caller->callers, "warning: hung up on node %s: it may not say that (%u)", link_peer(link)->address, kind);
 		hang_up(caller);
 		return;
 	}

@@ -3,43 +3,31 @@
 
 #include <stdarg.h>
 #include <stdio.h>
-#include <time.h>
 
-#include "control/base/notify.h"
+#include "control/base/log.h"
+#include "dataplane/log.h"
 
-/* One for the process, as standard error is. */
-static enum log_level least = LOG_INFO;
-static bool journal;
+static const enum log_severity severities[] = {
+    [LOG_DEBUG] = SEVERITY_DEBUG, [LOG_INFO] = SEVERITY_INFO, [LOG_WARN] = SEVERITY_WARNING, [LOG_ERROR] = SEVERITY_ERROR};
 
-void said_open(enum log_level level)
+void said_open(enum log_level least)
 {
-	least = level;
-	journal = notify_has_journal();
-	setlinebuf(stderr);
+	log_open(severities[least]);
+	dp_log_set_default(log_take_line);
 }
 
 void say(enum log_level level, const char *format, ...)
 {
-	static const char *const names[] = {"debug", "info", "warn", "error"};
-	static const int priorities[] = {7, 6, 4, 3};
-	char line[1024], when[32] = "";
+	char line[LOG_TEXT_SIZE];
 	va_list args;
 
-	if (level < least)
-		return;
 	va_start(args, format);
 	vsnprintf(line, sizeof(line), format, args);
 	va_end(args);
-	if (journal) {
-		fprintf(stderr, "<%d>%s\n", priorities[level], line);
-		return;
-	}
-	strftime(when, sizeof(when), "%FT%TZ", gmtime(&(time_t){time(NULL)}));
-	fprintf(stderr, "%s %-5s %s\n", when, names[level], line);
+	log_write(severities[level], line);
 }
 
 void said_line(void *context, const char *line)
 {
-	(void)context;
-	say(LOG_INFO, "%s", line);
+	log_take_line(context, line);
 }

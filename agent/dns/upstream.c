@@ -78,18 +78,23 @@ void upstream_release(struct upstream *upstream)
 }
 
 /* -- health -------------------------------------------------------------------------------- */
-static void report(const struct upstream_server *server, const char *state, const char *cause)
+/* cause: why it has failed; 0: it answers. */
+static void report(const struct upstream_server *server, int cause)
 {
 	const struct server_address *address = server->address;
 	const int family = address->any.sa_family;
 	const struct upstream_log *log = &server->upstream->log;
+	const char *percent = *address->zone ? "%" : "";
 	char text[INET6_ADDRSTRLEN] = "", line[256];
 
 	inet_ntop(family,
 		  family == AF_INET ? (const void *)&address->v4.sin_addr : &address->v6.sin6_addr,
 		  text, sizeof(text));
-	snprintf(line, sizeof(line), "name server %s%s%s %s%s", text, *address->zone ? "%" : "",
-		 address->zone, state, cause);
+	if (cause)
+		snprintf(line, sizeof(line), "warning: name server %s%s%s is asked last until it answers: %s", text, percent,
+			 address->zone, strerror(-cause));
+	else
+		snprintf(line, sizeof(line), "name server %s%s%s answers again", text, percent, address->zone);
 	if (log->said)
 		log->said(log->context, line);
 }
@@ -104,7 +109,7 @@ void upstream_server_answered(struct upstream_server *server)
 {
 	server->answers++;
 	if (server->is_down)
-		report(server, "answers again", "");
+		report(server, 0);
 	server->is_down = false;
 	end_probe(server);
 }
@@ -112,7 +117,7 @@ void upstream_server_answered(struct upstream_server *server)
 void upstream_server_failed(struct upstream_server *server, int cause)
 {
 	if (!server->is_down)
-		report(server, "is asked last until it answers: ", strerror(-cause));
+		report(server, cause);
 	server->is_down = true;
 	server->down_ms = dp_now_ms();
 }

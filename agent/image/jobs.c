@@ -158,6 +158,14 @@ static void start_waiting(struct image_jobs *jobs)
 	}
 }
 
+static void log_warning(const struct image_jobs *jobs, const struct image_event *event)
+{
+	char line[sizeof("warning: ") + sizeof(event->status)];
+
+	snprintf(line, sizeof(line), "warning: %s", event->status);
+	jobs->said(jobs->said_arg, line);
+}
+
 /* On the loop: tells what happened since it last looked. */
 static void tell(struct loop_item *item)
 {
@@ -175,7 +183,7 @@ static void tell(struct loop_item *item)
 	pthread_mutex_unlock(&job->lock);
 	for (unsigned int i = 0; i < count; i++) {
 		if (events[i].warning && jobs->said)
-			jobs->said(jobs->said_arg, events[i].status);
+			log_warning(jobs, &events[i]);
 		if (job->callbacks.progress)
 			job->callbacks.progress(job->callbacks.arg, &events[i]);
 	}

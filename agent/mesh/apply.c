@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "agent/mesh/apply_internal.h"
+#include "agent/mesh/node_names.h"
 #include "control/base/watchdog.h"
 #include "dataplane/addresses.h"
 
@@ -30,7 +31,7 @@ void mesh_apply_say(const struct mesh_apply *mesh, const char *format, ...)
 void mesh_apply_say_error(struct mesh_apply *mesh, struct error *said, const struct error *error)
 {
 	if (said->code != error->code || strcmp(said->message, error->message) != 0)
-		mesh_apply_say(mesh, "routing mesh: %s", error->message);
+		mesh_apply_say(mesh, "warning: routing mesh: %s", error->message);
 	*said = *error;
 }
 
@@ -212,7 +213,7 @@ static void take_off(struct mesh_apply *mesh)
 	mesh->error = (struct error){0};
 	mesh->retry = (struct retry){0};
 	if (mesh->options.ops && is_left_over(mesh) && mesh->options.ops->detach(options->pin_dir, options->run_dir, &error))
-		mesh_apply_say(mesh, "routing mesh: %s", error.message);
+		mesh_apply_say(mesh, "warning: routing mesh: %s", error.message);
 }
 
 void mesh_apply_leave(struct mesh_apply *mesh)
@@ -341,6 +342,7 @@ static void remember(void *context, const Fl__MeshUpdate *update)
 	struct mesh_apply *mesh = context;
 
 	mesh_state_update(&mesh->state, update);
+	mesh_node_names_follow(&mesh->state, update);
 }
 
 int mesh_apply_open(const struct mesh_apply_options *options, struct mesh_apply **out,

@@ -64,7 +64,7 @@ static void drop_blank_tables(struct mesh_apply *mesh)
 	watchdog_expect(WATCHDOG_LOOP, WATCHDOG_LONG_WORK);
 	mesh_thread_let_go(&mesh->thread);
 	if (ops->detach(options->pin_dir, options->run_dir, &error))
-		mesh_apply_say(mesh, "routing mesh: %s", error.message);
+		mesh_apply_say(mesh, "warning: routing mesh: %s", error.message);
 }
 
 /* They count for the tables that the driver makes from now on. */
@@ -164,7 +164,7 @@ static void follow_keys(struct mesh_apply *mesh)
 		return;
 	other_problem = strcmp(before.problem, mesh->keys.problem) != 0;
 	if (other_problem && *mesh->keys.problem)
-		mesh_apply_say(mesh, "encrypted networks: %s", mesh->keys.problem);
+		mesh_apply_say(mesh, "warning: encrypted networks: %s", mesh->keys.problem);
 	if (mesh->options.keys && !mesh->closing &&
 	    (other_problem || memcmp(&before.keys, &mesh->keys.keys, sizeof(before.keys)) != 0))
 		mesh->options.keys(mesh->options.context);

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "agent/mesh/apply_internal.h"
+#include "agent/mesh/node_names.h"
 
 int mesh_apply_update(struct mesh_apply *mesh, const Fl__MeshUpdate *update)
 {
@@ -12,6 +13,7 @@ int mesh_apply_update(struct mesh_apply *mesh, const Fl__MeshUpdate *update)
 	rc = mesh_state_update(&mesh->state, update);
 	if (rc == -ESTALE)
 		return rc;
+	mesh_node_names_follow(&mesh->state, update);
 	if (!rc)
 		mesh_apply_write(mesh, update);
 	mesh->names.stale = true;

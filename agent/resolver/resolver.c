@@ -30,12 +30,14 @@ struct resolver {
 
 static void save(const struct resolver *r)
 {
-	struct error error;
+	struct error error, line;
 
 	if (!r->run_dir)
 		return;
-	if (run_file_write(r->run_dir, RESOLVER_FILE, name_list_print, &r->names, &error))
-		r->log(r->context, error.message);
+	if (!run_file_write(r->run_dir, RESOLVER_FILE, name_list_print, &r->names, &error))
+		return;
+	error_set(&line, 0, "warning: %s", error.message);
+	r->log(r->context, line.message);
 }
 
 /* False: the folder has no such file. */
@@ -75,15 +77,16 @@ static void log_finding(const struct resolver *r, const struct name *name, const
 
 	switch (found->fault) {
 	case NAME_UNANSWERED:
-		error_set(&line, 0, "cannot resolve %s: no name server answers for %s; its %zu servers stay", name->text,
+		error_set(&line, 0, "warning: cannot resolve %s: no name server answers for %s; its %zu servers stay", name->text,
 			  found->unanswered, found->records.count);
 		break;
 	case NAME_ABSENT:
-		error_set(&line, 0, "cannot resolve %s: %s has no address, so it stands for no server", name->text,
+		error_set(&line, 0, "warning: cannot resolve %s: %s has no address, so it stands for no server", name->text,
 			  *found->full ? found->full : "it");
 		break;
 	case NAME_OTHER_FAMILY:
-		error_set(&line, 0, "cannot resolve %s: it has lost its %s records; services that need them keep their servers",
+		error_set(&line, 0,
+			  "warning: cannot resolve %s: it has lost its %s records; services that need them keep their servers",
 			  name->text, name->prefers_ipv6 ? "AAAA" : "A");
 		break;
 	default:

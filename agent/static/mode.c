@@ -10,7 +10,9 @@
 #include "agent/metrics/server.h"
 #include "agent/static/daemon.h"
 #include "agent/static/running.h"
+#include "control/base/log.h"
 #include "dataplane/connection_log.h"
+#include "dataplane/log.h"
 #include "dataplane/version.h"
 
 static const char usage[] =
@@ -76,8 +78,12 @@ static int run(const struct static_options *d, const struct static_page_options 
 		static_log("%s", error.message);
 		return 2;
 	}
+	if (!d->check) {
+		log_open(SEVERITY_INFO);
+		dp_log_set_default(log_take_line);
+	}
 	if (has_page && !d->check && binder_open(&binder, (struct binder_listener){"--page-addr", open_page, &page}, &error)) {
-		static_log("%s", error.message);
+		log_write(SEVERITY_ERROR, error.message);
 		return 1;
 	}
 	status = static_daemon_run(d, &binder);

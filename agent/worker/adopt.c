@@ -98,8 +98,7 @@ static void adopt_names(const struct task *task)
 	rc = worker_names_open(task->worker, &error);
 	rc = rc < 0 ? rc : task_name(task, &plan, &error);
 	if (rc < 0)
-		worker_say(task->worker, "task %s asks for names in vain: %s", task->order->id,
-			   error.message);
+		worker_say(task->worker, "warning: task %s asks for names in vain: %s", task->order->id, error.message);
 }
 
 static void adopt(struct task *task)
@@ -136,7 +135,7 @@ static void adopt(struct task *task)
 		return;
 	adopt_names(task);
 	if (task_publish(task, &error) < 0)
-		worker_say(task->worker, "task %s: %s", id, error.message);
+		worker_say(task->worker, "warning: task %s: %s", id, error.message);
 	/* It may have closed its listener already. The first apply, which comes before the task's
 	 * first step, must not hand it new connections again. */
 	if (task->published && (task->desired > FL__TASK_STATE__COMPLETE || task->unhealthy))

@@ -32,7 +32,7 @@ void worker_warn_of_network(const struct worker *worker, const Fl__Network *netw
 		if (option->key && !strcmp(option->key, "encrypted") &&
 		    (!option->value || strcmp(option->value, "false") != 0))
 			worker_say(worker,
-				   "network %s is not encrypted, although it was made with --opt "
+				   "warning: network %s is not encrypted, although it was made with --opt "
 				   "encrypted by an earlier release: remove it and create it again",
 				   spec->name ? spec->name : network->id);
 	}

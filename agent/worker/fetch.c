@@ -130,7 +130,7 @@ static void fetched(void *arg, const struct image_job_result *result)
 	struct worker *worker = fetch->worker;
 
 	if (result->rc < 0 && result->rc != -ECANCELED)
-		worker_say(worker, "pulling %s: %s", fetch->image, result->error.message);
+		worker_say(worker, "warning: pulling %s: %s", fetch->image, result->error.message);
 	if (!result->rc)
 		tell_pulled(worker, fetch->image);
 	for (struct task *task = worker->first; task; task = task->next) {
@@ -155,8 +155,8 @@ static void fetching(void *arg, const struct image_event *event)
 
 static void go_on_with_what_is_here(struct task *task)
 {
-	worker_say(task->worker, "task %s: no news of %s in time; taking the image that is here",
-		   task->order->id, task->fetch->image);
+	worker_say(task->worker, "warning: task %s: no news of %s in time; taking the image that is here", task->order->id,
+		   task->fetch->image);
 	task_leave_fetch(task);
 	task_push(task);
 }

@@ -146,8 +146,7 @@ static void add_source(struct worker_logs *logs, const struct task *task)
 	int rc = source ? open_source(logs, task, source) : -ENOMEM;
 
 	if (rc < 0) {
-		worker_say(logs->worker, "task %s: cannot read its log: %s", task->order->id,
-			   strerror(-rc));
+		worker_say(logs->worker, "warning: task %s: cannot read its log: %s", task->order->id, strerror(-rc));
 		if (source)
 			free_source(source);
 		return;

@@ -39,7 +39,7 @@ void worker_names_tell(void *context, const struct dp_overlay *overlay)
 	const struct worker *worker = context;
 
 	if (worker->dns && dns_set_overlay(worker->dns, overlay ? overlay : &none))
-		worker_say(worker, "tasks hear of no new names: out of memory");
+		worker_say(worker, "warning: tasks hear of no new names: out of memory");
 }
 
 /* -- entries that cannot be used ---------------------------------------------------------------- */
@@ -89,8 +89,8 @@ static const char *const *usable(const struct task *task, const char *const *lis
 		if (!reason)
 			out[kept++] = list[i];
 		else if (task && i - kept < LINES_MAX)
-			worker_say(task->worker, "task %s: ignoring %s \"%.*s\": %s", task->order->id,
-				   rule->flag, shown < 80 ? (int)shown : 80, list[i], reason);
+			worker_say(task->worker, "warning: task %s: ignoring %s \"%.*s\": %s", task->order->id, rule->flag,
+				   shown < 80 ? (int)shown : 80, list[i], reason);
 	}
 	return kept ? out : NULL;
 }

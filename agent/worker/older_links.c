@@ -103,8 +103,8 @@ static void take_outcome(struct candidate *one)
 	task->busy--;
 	task_push(task);
 	if (one->rc)
-		worker_say(task->worker, "task %s: cannot take its addresses out of this node's routes: %s", task->order->id,
-			   strerror(-one->rc));
+		worker_say(task->worker, "warning: task %s: cannot take its addresses out of this node's routes: %s",
+			   task->order->id, strerror(-one->rc));
 	if (one->in_use || one->rc)
 		return;
 	task->untranslated = false;
@@ -112,7 +112,7 @@ static void take_outcome(struct candidate *one)
 	task_allow(task);
 	outside_follow_nodes(&task->worker->outside); /* which fills the sets anew */
 	if (task->published && task->status.state <= FL__TASK_STATE__RUNNING && task_publish(task, &error) < 0)
-		worker_say(task->worker, "task %s: %s", task->order->id, error.message);
+		worker_say(task->worker, "warning: task %s: %s", task->order->id, error.message);
 }
 
 static void begin_round(uv_timer_t *timer);

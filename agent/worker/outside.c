@@ -52,7 +52,7 @@ __attribute__((format(printf, 2, 3))) static void has_failed(struct outside *out
 	vsnprintf(problem, sizeof(problem), format, args);
 	va_end(args);
 	if (strcmp(problem, outside->problem) != 0)
-		worker_say(worker, "tasks have no way out: %s", problem);
+		worker_say(worker, "warning: tasks have no way out: %s", problem);
 	strcpy(outside->problem, problem);
 	uv_timer_start(&outside->timer, look,
 		       retry_wait_ms(&outside->retry, uv_now(worker->options.loop)) + SETTLE_MS, 0);
@@ -72,7 +72,7 @@ static void nft_has_ended(struct command *command)
 	if (outside->plan.makes_entry) {
 		if (command->exit_code)
 			worker_say(outside->worker,
-				   "packets that tasks forward cannot reach this node's published ports; that needs the "
+				   "warning: packets that tasks forward cannot reach this node's published ports; that needs the "
 				   "modules nft_socket and nft_dup_ipv4. nft: %.*s",
 				   (int)strcspn(command->output, "\n"), command->output);
 		uv_timer_start(&outside->timer, look, 0, 0);
@@ -129,8 +129,7 @@ static void forward(struct outside *outside)
 		outside->guards = guards;
 		rc = outside->wanted ? forwarding_set_outside(uplink, true) : 0;
 		if (rc)
-			worker_say(worker, "tasks have no way out by %s: %s", uplink,
-				   strerror(-rc));
+			worker_say(worker, "warning: tasks have no way out by %s: %s", uplink, strerror(-rc));
 	} else if (outside->guards) {
 		outside->guards = false;
 		if (guards)

@@ -28,7 +28,7 @@ void outside6_ran(struct outside *outside, const struct command *command)
 	}
 	retry_failed(&ipv6->retry, uv_now(outside->worker->options.loop));
 	worker_say(outside->worker,
-		   "tasks have no way out by IPv6; that needs the modules nft_fib_ipv6 and nft_reject_ipv6. nft: %.*s",
+		   "warning: tasks have no way out by IPv6; that needs the modules nft_fib_ipv6 and nft_reject_ipv6. nft: %.*s",
 		   (int)strcspn(command->output, "\n"), command->output);
 	if (ipv6->planned.guard)
 		(void)forwarding6_set(false);
@@ -63,6 +63,6 @@ bool outside6_plan(struct outside *outside)
 	ipv6->awaited = false;
 	rc = rc ? rc : forwarding6_set(true);
 	if (rc)
-		worker_say(worker, "tasks have no way out by IPv6: %s", strerror(-rc));
+		worker_say(worker, "warning: tasks have no way out by IPv6: %s", strerror(-rc));
 	return false;
 }

@@ -286,7 +286,7 @@ static void find_name_servers(const struct task *task, bool on_host, struct text
 		input->name_server = "127.0.0.11";
 	} else if (input->resolver.is_public && !worker->told_of_names) {
 		worker->told_of_names = true;
-		worker_say(worker, "this node's name servers answer on its loopback alone, or there are none: "
+		worker_say(worker, "warning: this node's name servers answer on its loopback alone, or there are none: "
 				   "tasks ask 8.8.8.8 (`docker service create --dns` names others)");
 	}
 }

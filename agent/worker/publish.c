@@ -404,7 +404,8 @@ void task_hurry_names(const struct task *task)
 		return;
 	mesh_apply_hurry_names(mesh);
 	if (will_be_listed(task))
-		worker_say(task->worker, "task %s starts before this node's routing mesh is ready for it; see `docker info`",
+		worker_say(task->worker,
+			   "warning: task %s starts before this node's routing mesh is ready for it; see `docker info`",
 			   task->order->id);
 }
 

@@ -121,8 +121,7 @@ static void keep(struct task *task)
 	const int rc = task_keep(task);
 
 	if (rc < 0)
-		worker_say(task->worker, "container %s: cannot keep its state: %s", task->order->id,
-			   strerror(-rc));
+		worker_say(task->worker, "warning: container %s: cannot keep its state: %s", task->order->id, strerror(-rc));
 }
 
 /* -- whoever waits ---------------------------------------------------------------------------- */

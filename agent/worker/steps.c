@@ -114,8 +114,7 @@ void task_report(struct task *task)
 
 	/* It is told all the same: the leader keeps it better than this disk. */
 	if (rc < 0)
-		worker_say(task->worker, "task %s: cannot keep its state: %s", task->order->id,
-			   strerror(-rc));
+		worker_say(task->worker, "warning: task %s: cannot keep its state: %s", task->order->id, strerror(-rc));
 	task->told = true;
 	if (task->order->own)
 		standalone_sync(task);
@@ -133,11 +132,10 @@ static void move_to(struct task *task, Fl__TaskState state)
 void task_reject(struct task *task, const char *error)
 {
 	if (task->order->own)
-		worker_say(task->worker, "container %s: %s", task->order->name, error);
+		worker_say(task->worker, "warning: container %s: %s", task->order->name, error);
 	else
-		worker_say(task->worker, "task %s of %s: %s", task->order->id,
-			   task->order->service_name ? task->order->service_name : "no service",
-			   error);
+		worker_say(task->worker, "warning: task %s of %s: %s", task->order->id,
+			   task->order->service_name ? task->order->service_name : "no service", error);
 	if (task->made) /* its container stays */
 		task_status_set(&task->status, FL__TASK_STATE__STARTING, clock_wall_ns());
 	task_status_fail(&task->status, error, clock_wall_ns());
@@ -154,8 +152,7 @@ static void later(uv_timer_t *timer)
 
 static void try_again_later(struct task *task, const char *what, int rc)
 {
-	worker_say(task->worker, "task %s: %s: %s; trying again", task->order->id, what,
-		   strerror(-rc));
+	worker_say(task->worker, "warning: task %s: %s: %s; trying again", task->order->id, what, strerror(-rc));
 	uv_timer_start(&task->timer, later, RETRY_MS, 0);
 }
 

@@ -158,8 +158,7 @@ static int open_images(struct worker *worker, struct error *error)
 	if (rc < 0)
 		return rc;
 	if (report.images_dropped || report.index_damaged)
-		worker_say(worker, "the image store was damaged: %u images are lost",
-			   report.images_dropped);
+		worker_say(worker, "warning: the image store was damaged: %u images are lost", report.images_dropped);
 	rc = image_jobs_open(&worker->queue, worker->images, &worker->jobs);
 	if (rc < 0)
 		return error_set(error, rc, "images: %s", strerror(-rc));

@@ -316,8 +316,7 @@ static void lose(struct attachment *attachment, const char *why)
 	free(attachment->lost);
 	attachment->lost = strdup(why);
 	if (attachment->wish->runs)
-		say(attachment->all, "container %s is on its network no more: %s",
-		    attachment->wish->name, why);
+		say(attachment->all, "warning: container %s is on its network no more: %s", attachment->wish->name, why);
 }
 
 void attachments_set_leader(struct attachments *all, enum attachments_leader leader)

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "control/base/log.h"
+
 static int enter(bool is_new, int fd)
 {
 	const int home = open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC);
@@ -39,7 +41,7 @@ void netns_leave(const int *home)
 	if (*home < 0)
 		return;
 	if (setns(*home, CLONE_NEWNET) < 0) {
-		perror("cannot return to the node's network namespace");
+		log_write(SEVERITY_ERROR, "cannot return to the node's network namespace");
 		abort();
 	}
 	close(*home);

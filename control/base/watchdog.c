@@ -6,9 +6,9 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
-#include <unistd.h>
 
 #include "control/base/clock.h"
+#include "control/base/log.h"
 #include "control/base/notify.h"
 
 /* One for the process, as systemd's watchdog is. 0: the thread is not expected. */
@@ -43,6 +43,14 @@ static const char *find_hung(void)
 	return NULL;
 }
 
+static void report(const char *thread)
+{
+	char line[128];
+
+	snprintf(line, sizeof(line), "%s hangs; systemd restarts the daemon unless it goes on", thread);
+	log_write_unlocked(SEVERITY_ERROR, line);
+}
+
 static void *feed(void *unused)
 {
 	const char *reported = NULL;
@@ -52,8 +60,8 @@ static void *feed(void *unused)
 
 		if (!hung)
 			notify_supervisor("WATCHDOG=1");
-		else if (hung != reported) /* not by stderr, whose lock the hung thread may hold */
-			dprintf(STDERR_FILENO, "%s hangs; systemd restarts the daemon unless it goes on\n", hung);
+		else if (hung != reported)
+			report(hung);
 		reported = hung;
 		poll(NULL, 0, watchdog_sleep_ms());
 	}

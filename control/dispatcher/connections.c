@@ -243,7 +243,7 @@ static void note_translation(struct dispatcher_node *node, const struct link *li
 		return;
 	node->translated = true;
 	dispatcher_say(node->dispatcher,
-		       "node %s comes from %s, which is none of its own addresses. Published ports "
+		       "warning: node %s comes from %s, which is none of its own addresses. Published ports "
 		       "need a way between all nodes' data path addresses: if there is none to its "
 		       "%s, let it join with --data-path-addr %s",
 		       node->id, from, vtep, from);
@@ -295,7 +295,7 @@ static bool is_admitted(struct dispatcher_node *node, const Fl__NodeDescription 
 	}
 	if (node->refusal && strcmp(node->refusal, error.message) == 0)
 		return false;
-	dispatcher_say(d, "node %s is refused: %s", node->id, error.message);
+	dispatcher_say(d, "warning: node %s is refused: %s", node->id, error.message);
 	free(node->refusal);
 	node->refusal = strdup(error.message);
 	dispatcher_node_write(d, node);
@@ -527,7 +527,7 @@ static void received(void *context, struct link *link, uint32_t kind, uint64_t c
 	if (!rc)
 		return; /* the connection may be gone */
 	if (rc != -ESHUTDOWN)
-		dispatcher_say(d, "node %s (%s): session ends: %s", link_peer(link)->identity.node,
+		dispatcher_say(d, "warning: node %s at %s: session ends: %s", link_peer(link)->identity.node,
 			       link_peer(link)->address, strerror(-rc));
 	if (connection->node)
 		dispatcher_node_lost(d, connection->node);

@@ -61,6 +61,7 @@ struct dispatcher_node {
 	char address[64];                 /* "" */
 	Fl__NodeAddresses *addresses;     /* its own; NULL: it does not tell them */
 	bool translated;                  /* it came from another one, and the log says so */
+	bool is_logged_as_down;
 	struct list look;  /* in dispatcher.looks: its assignments may have changed */
 	struct list write; /* in dispatcher.writes: the store may say something else */
 	/* Its containers on networks, by its session; NULL: it has not said yet, and has what it had. */

@@ -167,6 +167,17 @@ int dispatcher_nodes_tell_mesh(struct dispatcher *d)
 	return rc;
 }
 
+static void log_presence(const struct dispatcher *d, struct dispatcher_node *node)
+{
+	if (node->presence == PRESENCE_DOWN) {
+		node->is_logged_as_down = true;
+		dispatcher_say(d, "warning: node %s is down; check its link and its daemon", node->id);
+	} else if (node->presence == PRESENCE_HERE && node->is_logged_as_down) {
+		node->is_logged_as_down = false;
+		dispatcher_say(d, "node %s is up again", node->id);
+	}
+}
+
 /* Whether the node is there may have changed. */
 static void judge(struct dispatcher *d, struct dispatcher_node *node, int64_t *next)
 {
@@ -191,6 +202,7 @@ static void judge(struct dispatcher *d, struct dispatcher_node *node, int64_t *n
 	d->mesh_broken |= look_at_mesh(d, node) != 0;
 	if (presence == before)
 		return;
+	log_presence(d, node);
 	dispatcher_hurry(d);
 	if (presence == PRESENCE_DOWN && node->connection) {
 		/* It hangs; should it wake, it comes anew. */

@@ -145,6 +145,15 @@ static int greet(void *context, struct link *link)
 	return open_session(context, link);
 }
 
+/* A manager reaches itself by loopback. */
+static void log_leader(const struct session *s, const char *address)
+{
+	if (!strncmp(address, "127.", strlen("127.")) || !strncmp(address, "[::1]", strlen("[::1]")))
+		say(s, "this node is the leader");
+	else
+		say(s, "the leader is node %s", address);
+}
+
 /* A leader that is silent may be busy: it stays ours until another one answers, or for long. */
 static void beat(uv_timer_t *timer)
 {
@@ -154,7 +163,7 @@ static void beat(uv_timer_t *timer)
 	    3 * s->period_ms > SILENCE_MIN_MS ? 3 * s->period_ms : SILENCE_MIN_MS;
 
 	if (silence > GONE_AFTER * patience) {
-		say(s, "the leader, %s, is silent", link_peer(s->link)->address);
+		say(s, "warning: the leader, node %s, is silent", link_peer(s->link)->address);
 		reconnect(s);
 		return;
 	}
@@ -170,7 +179,7 @@ static void closed(void *context, struct link *link, int code, const char *why)
 
 	(void)code;
 	if (!s->removed)
-		say(s, "the leader, %s, is gone: %s", link_peer(link)->address, why);
+		say(s, "warning: the leader, node %s, is gone: %s", link_peer(link)->address, why);
 	s->link = NULL;
 	reconnect(s);
 }
@@ -205,6 +214,8 @@ static void take_info(struct session *s, const Fl__SessionInfo *info)
 	s->removed = info->removed;
 	s->takes_attachments = info->takes_attachments;
 	s->connected |= begins;
+	if (begins && s->link)
+		log_leader(s, link_peer(s->link)->address);
 	if (s->events.told)
 		s->events.told(s->events.context, info);
 	if (begins && !s->closing && s->events.connected)
@@ -391,7 +402,7 @@ static void received(void *context, struct link *link, uint32_t kind, uint64_t c
 	rc = take(s, kind, call, bytes, size);
 	if (!rc || s->closing)
 		return;
-	say(s, "the leader, %s, cannot be understood: %s", link_peer(link)->address, strerror(-rc));
+	say(s, "warning: the leader, node %s, cannot be understood: %s", link_peer(link)->address, strerror(-rc));
 	reconnect(s);
 }
 

@@ -42,8 +42,7 @@ static bool may_say(struct link_listener *listener)
 
 	if (now - listener->said_since >= SAID_MS) {
 		if (listener->said > SAID_MAX) {
-			snprintf(line, sizeof(line), "and %u others were not let in",
-				 listener->said - SAID_MAX);
+			snprintf(line, sizeof(line), "warning: and %u others were not let in", listener->said - SAID_MAX);
 			listener->options.said(listener->options.context, line);
 		}
 		listener->said_since = now;
@@ -59,7 +58,7 @@ static void refused(void *owner, const char *who, const char *why)
 
 	if (!listener->options.said || !may_say(listener))
 		return;
-	snprintf(line, sizeof(line), "%s was not let in: %s", who, why);
+	snprintf(line, sizeof(line), "warning: %s was not let in: %s", who, why);
 	listener->options.said(listener->options.context, line);
 }
 

@@ -61,7 +61,7 @@ static void was_closed(void *context, struct link *link, int code, const char *w
 
 	(void)link, (void)code;
 	if (!forward->left_ms)
-		manager_say(manager, "the leader at %s: %s", forward->address, why);
+		manager_say(manager, "warning: cannot reach the leader, node %s: %s", forward->address, why);
 	end(forward);
 	manager_retry(manager);
 }

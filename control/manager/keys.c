@@ -38,7 +38,7 @@ void keys_tidy(struct manager *manager)
 	if (count <= 0 || (uint32_t)count >= certificates->file.data.count)
 		return;
 	if (certificates_keep_data_keys(certificates, ids, (size_t)count, &problem))
-		manager_say(manager, "old keys of the log are kept: %s", problem.message);
+		manager_say(manager, "warning: old keys of the log are kept: %s", problem.message);
 }
 
 void manager_rotate_key(struct manager *manager)
@@ -53,7 +53,7 @@ void manager_rotate_key(struct manager *manager)
 	err = raft_node_rotate_key(replica_node(manager->replica), &key);
 	OPENSSL_cleanse(&key, sizeof(key));
 	if (err)
-		manager_say(manager, "another key for the log: %s", strerror(-err));
+		manager_say(manager, "warning: another key for the log: %s", strerror(-err));
 }
 
 void manager_set_identity(struct manager *manager, struct link_identity *identity)
@@ -66,5 +66,5 @@ void manager_set_identity(struct manager *manager, struct link_identity *identit
 	link_identity_release(manager->options.identity);
 	manager->options.identity = link_identity_hold(identity);
 	if (raft_node_set_pem(replica_node(manager->replica), &pem, &error))
-		manager_say(manager, "the renewed certificate: %s", error.text);
+		manager_say(manager, "warning: the renewed certificate: %s", error.text);
 }

@@ -2,7 +2,6 @@
 #include "control/membership/membership.h"
 
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,8 +61,16 @@ static const char *const deeds[] = {
     [RAFT_SET_ADDRESS] = "has moved",
 };
 
+/* A change has an address only if it sets one. */
+static const char *address_of(const struct raft_change *change, const struct raft_members *members)
+{
+	const struct raft_member *member = raft_members_find(members, change->member.id);
+
+	return *change->member.address || !member ? change->member.address : member->address;
+}
+
 /* What raft refuses now is decided anew, from what is so then. */
-static void change_members(struct membership *m, const struct roles_plan *plan)
+static void change_members(struct membership *m, const struct raft_members *members, const struct roles_plan *plan)
 {
 	struct raft_node *raft = manager_raft(m->options.manager);
 	struct membership_change *change;
@@ -81,7 +88,7 @@ static void change_members(struct membership *m, const struct roles_plan *plan)
 		return;
 	}
 	m->change = change;
-	say(m, "member %016" PRIx64 " %s", plan->change.member.id, deeds[plan->change.type]);
+	say(m, "node %s %s", address_of(&plan->change, members), deeds[plan->change.type]);
 }
 
 /* A loop that did not run for a while has not heard of anybody, either. */
@@ -160,7 +167,7 @@ static int look_after_roles(struct membership *m, const struct store_view *view,
 	err = roles_decide(view, &raft, transaction, &plan);
 	if (err)
 		return err;
-	change_members(m, &plan);
+	change_members(m, &raft.members, &plan);
 	m->look = false;
 	m->look_at = plan.waits               ? now + SOON_MS * NS_PER_MS
 		     : raft.members.count > 1 ? now + WATCH_MS * NS_PER_MS

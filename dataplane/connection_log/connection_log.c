@@ -271,7 +271,7 @@ static void publish(struct connection_log *log, struct dp_log_status status, uin
 	status.lost_events = log->before.lost_events + lost_events;
 	if (status.error && status.error != log->published.error) {
 		dp_log_explain(&status, &why);
-		dp_log("%s", why.message);
+		dp_log("warning: %s", why.message);
 	}
 	if (!status.error && log->published.error)
 		dp_log("the connection log is written again");

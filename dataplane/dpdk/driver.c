@@ -21,6 +21,7 @@
 #include "dataplane/dpdk/state.h"
 #include "dataplane/dpdk/status.h"
 #include "dataplane/kernel/load/programs.h"
+#include "dataplane/log.h"
 
 enum {
 	START_MS = 20000, /* EAL takes its time on a busy machine */
@@ -72,8 +73,7 @@ static bool look(struct dpdk *d)
 /* Stopped, or caught in a driver: what comes in for it would be lost. Dead, the kernel takes it. */
 static void end_stuck(struct dpdk *d)
 {
-	fprintf(stderr, "fairlead-dpdk (pid %d) has stood still for %d ms; it is killed\n",
-		d->state.shared->pid, STUCK_MS);
+	dp_log("warning: fairlead-dpdk (pid %d) has stood still for %d ms; it is killed", d->state.shared->pid, STUCK_MS);
 	kill(d->state.shared->pid, SIGKILL);
 }
 
@@ -149,7 +149,7 @@ static void end_forwarder(const struct dpdk_state *state)
 /* why completes "fairlead-dpdk is replaced, because". Its successor continues its counters. */
 static void retire(struct dpdk *d, const char *why)
 {
-	fprintf(stderr, "fairlead-dpdk is replaced, because %s\n", why);
+	dp_log("fairlead-dpdk is replaced, because %s", why);
 	end_forwarder(&d->state);
 	d->ran = false;
 	look(d);
@@ -213,8 +213,8 @@ static void note_running(struct dpdk *d)
 
 static void note_failure(struct dpdk *d, const char *reason)
 {
-	fprintf(stderr, "fairlead-dpdk does not run (%s), so %s; see %s\n", reason,
-		dpdk_status_effect(d->own_device), d->process.log);
+	dp_log("warning: fairlead-dpdk does not run (%s), so %s; see %s", reason, dpdk_status_effect(d->own_device),
+	       d->process.log);
 	dpdk_status_set(d->run_dir, d->own_device, reason);
 	if (!d->backoff_ms)
 		d->backoff_ms = 1000;
@@ -272,7 +272,7 @@ static void steer_ipv6(struct dpdk *d)
 	if (!must_steer_ipv6(d))
 		return;
 	if (programs_steer_ipv6(d->xdp, &error))
-		fprintf(stderr, "IPv6 stays with the kernel: %s\n", error.message);
+		dp_log("warning: IPv6 stays with the kernel: %s", error.message);
 }
 
 /* It does not wait for a start, because the caller is the daemon's event loop. */
@@ -293,8 +293,7 @@ static void keep_running(struct dpdk *d)
 		return;
 	}
 	if (d->ran) {
-		fprintf(stderr, "fairlead-dpdk has ended; %s until it runs again\n",
-			dpdk_status_effect(d->own_device));
+		dp_log("warning: fairlead-dpdk has ended; %s until it runs again", dpdk_status_effect(d->own_device));
 		d->ran = false;
 		back_off(d);
 	}

@@ -28,7 +28,7 @@ static void log_lines(const char *format, va_list args)
 	rest = length > SHOWN ? text + length - SHOWN : text;
 	for (const char *line; (line = strsep(&rest, "\n"));)
 		if (*line)
-			dp_log("%s", line);
+			dp_log("warning: %s", line);
 	free(text);
 }
 

@@ -8,6 +8,8 @@
 
 #include "lbtables/array.h"
 
+enum news { FAILURE, RECOVERY };
+
 /* Without memory a deferred line is lost. */
 static void write_line(struct outlier_log *log, const char *line)
 {
@@ -40,7 +42,8 @@ static const char *kind_of(const struct watched *w)
 	return *w->row.task_id ? "task" : "backend";
 }
 
-__attribute__((format(printf, 3, 4))) static void say(struct outlier_log *log, const struct watched *w, const char *format, ...)
+__attribute__((format(printf, 4, 5))) static void say(struct outlier_log *log, enum news news, const struct watched *w,
+						      const char *format, ...)
 {
 	char what[128], line[400];
 	va_list args;
@@ -50,14 +53,14 @@ __attribute__((format(printf, 3, 4))) static void say(struct outlier_log *log, c
 	va_start(args, format);
 	vsnprintf(what, sizeof(what), format, args);
 	va_end(args);
-	snprintf(line, sizeof(line), "%s: %s %s %s", w->row.service, kind_of(w),
+	snprintf(line, sizeof(line), "%s%s: %s %s %s", news == FAILURE ? "warning: " : "", w->row.service, kind_of(w),
 		 *w->row.task_id ? w->row.task_id : ip_endpoint_text(w->row.address, w->row.port).text, what);
 	write_line(log, line);
 }
 
 void outlier_log_stand_in(struct outlier_log *log, const struct watched *w)
 {
-	say(log, w, "accepts connections before its check has passed; it serves while all others refuse them");
+	say(log, RECOVERY, w, "accepts connections before its check has passed; it serves while all others refuse them");
 }
 
 static const char *why_not_ejected(const struct outlier_log *log, const struct watched *w)
@@ -74,7 +77,8 @@ static const char *why_not_ejected(const struct outlier_log *log, const struct w
 static void log_throttle(struct outlier_log *log, const struct watched *w)
 {
 	if (w->row.cause != OUTLIER_DROPS)
-		say(log, w, "%s, perhaps by overload; its weight is lowered until it keeps up", outlier_cause_text(OUTLIER_DROPS));
+		say(log, FAILURE, w, "%s, perhaps by overload; its weight is lowered until it keeps up",
+		    outlier_cause_text(OUTLIER_DROPS));
 }
 
 void outlier_log_change(struct outlier_log *log, struct watched *w, enum outlier_result cause)
@@ -85,15 +89,15 @@ void outlier_log_change(struct outlier_log *log, struct watched *w, enum outlier
 	if (cause == OUTLIER_DROPS)
 		log_throttle(log, w);
 	else if (is_ejected_now && w->policy.is_default)
-		say(log, w, "%s; ejected until it accepts them", outlier_cause_text(cause));
+		say(log, FAILURE, w, "%s; ejected until it accepts them", outlier_cause_text(cause));
 	else if (is_ejected_now || is_prolonged)
-		say(log, w, "%s; %s for %u s", outlier_cause_text(cause), w->row.ejected ? "it stays ejected" : "ejected",
+		say(log, FAILURE, w, "%s; %s for %u s", outlier_cause_text(cause), w->row.ejected ? "it stays ejected" : "ejected",
 		    w->rule.level * (w->policy.base_ms / 1000));
 	else if (cause && !w->rule.ejected && (!w->row.cause || w->row.cause == OUTLIER_DROPS || w->row.ejected))
-		say(log, w, "%s; %s", outlier_cause_text(cause), why_not_ejected(log, w));
+		say(log, FAILURE, w, "%s; %s", outlier_cause_text(cause), why_not_ejected(log, w));
 	else if (!cause && w->row.cause == OUTLIER_DROPS && w->serves)
-		say(log, w, "has its full weight again");
+		say(log, RECOVERY, w, "has its full weight again");
 	else if (!cause && w->row.cause && w->serves)
-		say(log, w, "accepts connections again");
+		say(log, RECOVERY, w, "accepts connections again");
 	w->logged_level = w->rule.level;
 }

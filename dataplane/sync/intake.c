@@ -25,7 +25,8 @@ void sync_intake_open(struct sync_intake *intake, struct lb_events *ring, const 
 	const int err = buffer_open(&intake->doorbell, pin_dir, FL_BUFFER_DOORBELL, (uint32_t)getpagesize(), ignore, NULL);
 
 	if (err)
-		dp_log("the thread that copies flows must poll, because the data plane cannot wake it: %s", strerror(-err));
+		dp_log("warning: the thread that copies flows must poll, because the data plane cannot wake it: %s",
+		       strerror(-err));
 	intake->polls = has_forwarder || err;
 	intake->reader = event_reader_at_head(ring);
 	events_set_wanted(ring, LB_EVENTS_FOR_COPIES, true);

@@ -423,7 +423,7 @@ int sync_apply(struct sync **sync, struct sync_setup setup, const struct dp_mesh
 static void log_changes(const struct dp_sync *was, const struct dp_sync *now)
 {
 	if (now->error && now->error != was->error)
-		dp_log("cannot copy flows at TCP port %u: %s; see `fairlead doctor`", now->port, strerror(-now->error));
+		dp_log("warning: cannot copy flows at TCP port %u: %s; see `fairlead doctor`", now->port, strerror(-now->error));
 	if (now->awaits_flows)
 		return;
 	for (uint32_t i = 0; i < now->peer_count; i++) {
@@ -433,7 +433,9 @@ static void log_changes(const struct dp_sync *was, const struct dp_sync *now)
 		if (peer->is_down || peer->state == DP_SYNC_COPYING)
 			continue;
 		if (was->awaits_flows || peer->state != (before ? before->state : DP_SYNC_UNREACHABLE))
-			dp_log("peer %s %s", ip_endpoint_text(peer->address, now->port).text, dp_sync_state_text(peer->state));
+			dp_log("%speer %s %s",
+			       peer->state == DP_SYNC_CURRENT ? "" : "warning: ", ip_endpoint_text(peer->address, now->port).text,
+			       dp_sync_state_text(peer->state));
 	}
 }
 

@@ -150,7 +150,7 @@ static void was_compacted(void *context, uint64_t index, int err)
 static void was_rotated(void *context, int err, const struct raft_error *error)
 {
 	if (err)
-		node_say(context, "another key for the log: %s", error->text);
+		node_say(context, "warning: another key for the log: %s", error->text);
 }
 
 static void disk_stalled(void *context, bool stalled, const struct raft_error *error)
@@ -159,7 +159,10 @@ static void disk_stalled(void *context, bool stalled, const struct raft_error *e
 
 	if (node->failed)
 		return;
-	node_say(node, "%s", stalled ? error->text : "the log is written again");
+	if (stalled)
+		node_say(node, "warning: %s", error->text);
+	else
+		node_say(node, "the log is written again");
 	raft_stall(node->raft, stalled);
 	node_wake(node);
 }

@@ -75,9 +75,8 @@ static void piece_read(uv_work_t *work, int status)
 		return;
 	}
 	if (transfer->err) {
-		node_say(node, "snapshot for %016" PRIx64 ": %s", transfer->to,
-			 transfer->error.text[0] ? transfer->error.text
-						 : uv_strerror(transfer->err));
+		node_say(node, "warning: snapshot for node %s: %s", transport_peer_address(node->transport, transfer->to),
+			 transfer->error.text[0] ? transfer->error.text : uv_strerror(transfer->err));
 		raft_unreachable(node->raft, transfer->to); /* it will be wanted again */
 	} else if (!transfer->again) {
 		snapshot = disk_reader_snapshot(transfer->reader);

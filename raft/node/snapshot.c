@@ -66,7 +66,7 @@ void node_snapshot_compacted(struct raft_node *node, int err)
 		err = raft_compact(node->raft, &job->snapshot, node->kept_entries);
 	/* -ESTALE, -EINVAL: a snapshot that came in has overtaken it. */
 	if (err && err != -ESTALE && err != -EINVAL)
-		node_say(node, "no snapshot at %" PRIu64 ": %s", job->snapshot.index,
+		node_say(node, "warning: no snapshot at %" PRIu64 ": %s", job->snapshot.index,
 			 job->error.text[0] ? job->error.text : uv_strerror(err));
 	free(job);
 }

@@ -167,9 +167,9 @@ static void put_effects(struct raft_node *node, struct raft_effects *effects)
 		transport_flush(node->transport);
 	if (effects->set_back)
 		node_say(node,
-			 "member %016" PRIx64 " has less of the log than it had acknowledged: its "
+			 "warning: node %s has less of the log than it had acknowledged: its "
 			 "state folder is an older copy. It is sent the rest",
-			 effects->set_back);
+			 transport_peer_address(node->transport, effects->set_back));
 	for (size_t i = 0; i < read_count; i++)
 		read_done(node, &reads[i]);
 	for (size_t i = 0; i < wanted_count; i++)

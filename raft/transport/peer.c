@@ -139,6 +139,7 @@ static void take_greeting(void *owner, const uint8_t *data, size_t size)
 	}
 	stream_settle(peer->stream);
 	peer->state = PEER_UP;
+	peer->home->reached(peer->home->owner, peer->id);
 	peer->up_since = uv_now(peer->home->streams->loop);
 	peer->home->counters->connected++;
 	peer_flush(peer);

@@ -29,6 +29,7 @@ struct peer_home {
 	uint64_t random;
 	void (*lost)(void *owner, uint64_t id,
 		     const char *why); /* what was on its way may be lost */
+	void (*reached)(void *owner, uint64_t id);
 	void *owner;
 };
 

@@ -17,6 +17,7 @@ struct peer_slot {
 	struct peer *peer; /* NULL: free */
 	uint64_t id;
 	bool member;                 /* of transport_set_peers; else it has dialled in */
+	bool is_lost;                /* as last logged */
 	char told[RAFT_ADDRESS_MAX]; /* where it is by the membership, "" if it said so itself */
 };
 
@@ -126,16 +127,37 @@ void transport_set_peers(struct transport *transport, const struct raft_members 
 		const int err = transport_set_peer(transport, member->id, member->address);
 
 		if (err)
-			say(transport, "member %016" PRIx64 " at '%s': %s", member->id,
-			    member->address, strerror(-err));
+			say(transport, "warning: cannot dial node %s: %s", member->address, strerror(-err));
 	}
+}
+
+const char *transport_peer_address(struct transport *transport, uint64_t id)
+{
+	const struct peer_slot *slot = find(transport, id);
+
+	return slot ? peer_address(slot->peer) : "(no longer a member)";
+}
+
+static void peer_was_reached(void *owner, uint64_t id)
+{
+	struct peer_slot *slot = find(owner, id);
+
+	if (!slot || !slot->is_lost)
+		return;
+	slot->is_lost = false;
+	say(owner, "Raft reaches node %s again", peer_address(slot->peer));
 }
 
 static void peer_was_lost(void *owner, uint64_t id, const char *why)
 {
 	struct transport *transport = owner;
+	struct peer_slot *slot = find(transport, id);
 
-	say(transport, "to %016" PRIx64 ": %s", id, why);
+	/* It is dialled again each second, and the reason varies. */
+	if (slot && !slot->is_lost) {
+		slot->is_lost = true;
+		say(transport, "warning: Raft cannot reach node %s: %s", peer_address(slot->peer), why);
+	}
 	transport->events.unreachable(transport->events.context, id);
 }
 
@@ -154,8 +176,7 @@ static void was_introduced(void *owner, uint64_t id, const char *address)
 	if (slot && !err)
 		peer_wake(slot->peer);
 	if (err)
-		say(transport, "%016" PRIx64 " says it is at '%s': %s", id, address,
-		    strerror(-err));
+		say(transport, "warning: cannot dial node %s, where a manager says it is: %s", address, strerror(-err));
 }
 
 /* Who is no member and hangs up need not be answered any more. */
@@ -176,7 +197,7 @@ static void was_received(void *owner, struct raft_message *message)
 
 static void was_refused(void *owner, const char *who, const char *why)
 {
-	say(owner, "from %s: %s", who, why);
+	say(owner, "warning: Raft refuses a connection from %s: %s", who, why);
 }
 
 /* -- sending ----------------------------------------------------------------------------------- */
@@ -238,6 +259,7 @@ static void furnish(struct transport *transport, const struct transport_options 
 						  .counters = &transport->counters,
 						  .random = seed,
 						  .lost = peer_was_lost,
+						  .reached = peer_was_reached,
 						  .owner = transport};
 	transport->acceptor_home = (struct acceptor_home){.streams = &transport->streams,
 							  .tls = &transport->tls,

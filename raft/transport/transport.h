@@ -45,6 +45,8 @@ void transport_close(struct transport *transport);
 
 const struct tls_identity *transport_identity(const struct transport *transport);
 const char *transport_address(const struct transport *transport); /* as advertised */
+/* For a log, which knows nodes by their addresses. */
+const char *transport_peer_address(struct transport *transport, uint64_t id);
 
 /* Who the others are, this member among them or not. Who is no longer there is hung up on, who
  * moved is dialled at the new address. */

@@ -61,7 +61,7 @@ class RestoreTest(unittest.TestCase):
         cluster.wait_for_member(member)
         member.restore(copy)
         cluster.wait_for_member(member)
-        self.assertIn(f"member {int(member.id, 16):016x} has less of the log than it had acknowledged",
+        self.assertIn(f"{member.address} has less of the log than it had acknowledged",
                       leader.log_path.read_text())
 
 

@@ -118,9 +118,11 @@ bool peers_find_dead(struct dataplane *dp)
 				     (peer->answered || dp->tunnel6.alias_be ||
 				      neighbours_resolve(dp->neighbours, vtep, dp->uplink.ifindex, mac, NULL, NULL) == -ENOENT);
 
-		if (is_dead != peer->is_dead && !peer->down)
-			dp_log("node %s %s", ip_address_text(ip_address_of4(vtep)).text,
-			       is_dead ? "does not answer; its backends get no new connections" : "answers again");
+		if (is_dead && !peer->is_dead)
+			dp_log("warning: node %s does not answer; its backends get no new connections",
+			       ip_address_text(ip_address_of4(vtep)).text);
+		if (!is_dead && peer->is_dead && !peer->down)
+			dp_log("node %s answers again", ip_address_text(ip_address_of4(vtep)).text);
 		changed |= is_dead != peer->is_dead;
 		peer->is_dead = is_dead;
 	}

@@ -97,6 +97,12 @@ void survival_apply(struct dataplane *dp, const struct dp_mesh *mesh)
 	dp_survival_write(dp->pin_dir, now);
 }
 
+/* A single node is a choice, and no failure. */
+static bool is_obstacle(enum dp_survival_reason reason)
+{
+	return reason > DP_SURVIVAL_ALONE && reason < DP_SURVIVAL_ASSURED;
+}
+
 void survival_work(struct dataplane *dp)
 {
 	struct survival *s = &dp->servers.survival;
@@ -116,7 +122,7 @@ void survival_work(struct dataplane *dp)
 	if (s->now.reason == s->logged || s->now.written_ms < s->changed_ms + NEWS_MS)
 		return;
 	s->logged = s->now.reason;
-	dp_log("%s", dp_survival_text(&s->now).text);
+	dp_log("%s%s", is_obstacle(s->logged) ? "warning: " : "", dp_survival_text(&s->now).text);
 }
 
 void survival_close(struct dataplane *dp)

@@ -77,9 +77,9 @@ static int switch_on(const struct dataplane *dp, const char *name, bool is_repai
 	else
 		routes6_allow_lookups();
 	if (is_repair && sysctls_read(name) > 0)
-		dp_log("another program has set net/%s to 0, which stops replies; it is 1 again", name);
+		dp_log("warning: another program has set net/%s to 0, which stops replies; it is 1 again", name);
 	if (!is_repair && !dp->has_applied && !sysctls_read(name))
-		dp_log("net/%s stays 0, and replies need it; run on the host: sysctl -w net/%s=1", name, name);
+		dp_log("warning: net/%s stays 0, and replies need it; run on the host: sysctl -w net/%s=1", name, name);
 	return err;
 }
 
@@ -128,7 +128,8 @@ void sysctls_repair(struct dataplane *dp)
 		return;
 	memcpy(reserved, dp->reserved, sizeof(reserved));
 	if (!reserve_ports(dp->reserved, reserved, NULL))
-		dp_log("another program has changed net/ipv4/ip_local_reserved_ports; the published ports are reserved again");
+		dp_log("warning: another program has changed net/ipv4/ip_local_reserved_ports; "
+		       "the published ports are reserved again");
 }
 
 /* A machine that has become a router meanwhile stays one. */

@@ -49,7 +49,9 @@ static int warn(enum libbpf_print_level level, const char *format, va_list args)
 	length = vasprintf(&text, format, args);
 	if (length < 0)
 		return length;
-	fputs(length > SHOWN ? text + length - SHOWN : text, stderr);
+	if (length && text[length - 1] == '\n')
+		text[length - 1] = '\0';
+	dp_log("warning: %s", length > SHOWN ? text + length - SHOWN : text);
 	free(text);
 	return length;
 }

@@ -57,7 +57,7 @@ static bool note_refusal(const char *pin_dir, const char *program, char *log)
 
 	if (!explain(log, refusal.reason, sizeof(refusal.reason)))
 		return false;
-	dp_log("the kernel's verifier refuses the BPF program %s: %s", program, refusal.reason);
+	dp_log("warning: the kernel's verifier refuses the BPF program %s: %s", program, refusal.reason);
 	remove_record(pin_dir, program);
 	if (!pins_make_folder(pin_dir ? pin_dir : DP_PIN_DIR, FOLDER, NULL))
 		(void)!symlink(refusal.reason, record_path(path, pin_dir, program));

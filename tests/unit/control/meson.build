@@ -11,6 +11,7 @@ if cmocka_dep.found()
     test(name, executable('test_' + name, 'base' / name + '_test.c', dependencies: [base_dep, unit_deps]))
   endforeach
   test('clock', executable('test_clock', 'base/clock_test.c', link_args: '-Wl,--wrap=clock_gettime', dependencies: [base_dep, unit_deps]))
+  test('daemon_log', executable('test_daemon_log', 'base/log_test.c', dependencies: [base_dep, unit_deps]))
   # A disk that loses what was not synced: control/base/power.h.
   power = files('base/power.c')
   power_cut = '-Wl,--wrap=fsync,--wrap=syncfs,--wrap=rename,--wrap=renameat'

@@ -18,7 +18,7 @@ if cmocka_dep.found()
   test('raft_node_refused', executable('test_raft_node_refused', 'node/refused_test.c', '../../fault/raft/kv/kv_store.c',
     raft_pki, dependencies: [refusal_dep, raft_node_dep, unit_deps]), timeout: 300)
   # Parts of a member, and which of their neighbours the test stands in for.
-  foreach name, others : {'apply': [], 'send': ['raft_send_chunk', 'raft_unreachable', 'raft_get_progress'],
+  foreach name, others : {'apply': [], 'send': ['raft_send_chunk', 'raft_unreachable', 'raft_get_progress', 'transport_peer_address'],
       'disk_writer': ['disk_write', 'disk_compact', 'uv_cond_timedwait', 'uv_thread_create']}
     wraps = ['disk_reader_open', 'disk_reader_snapshot', 'disk_reader_read', 'disk_reader_close'] + others
     test('raft_' + name, executable('test_raft_' + name, 'node' / name + '_test.c', 'node/parts.c',

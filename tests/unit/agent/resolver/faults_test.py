@@ -119,7 +119,7 @@ class RecordsTest(Case):
                 self.world.fail("db.test", fault)
                 self.keeps(ONE)
                 self.assertIn("name db ipv4 fails", (self.world.folder / "run/resolved").read_text())
-        self.assertIn("cannot resolve db: no name server answers for db.test; its 1 servers stay", self.world.log)
+        self.assertIn("warning: cannot resolve db: no name server answers for db.test; its 1 servers stay", self.world.log)
 
     def test_target_fails_alone(self):
         for fault in "servfail", "silent":

@@ -311,8 +311,8 @@ static void what_is_said_of_failures(void **state)
 	bed_fail("names", -EMFILE);
 	bed_fail("join", -ENOMEM);
 	adopt();
-	bed_asked("names; say task t1 asks for names in vain: Too many open files; join t1; "
-		  "say task t1: cannot join its networks: Cannot allocate memory");
+	bed_asked("names; say warning: task t1 asks for names in vain: Too many open files; join t1; "
+		  "say warning: task t1: cannot join its networks: Cannot allocate memory");
 	free(bed.worker.orders);
 	bed.worker.orders = NULL;
 	bed.worker.options.state = "/proc/self/nowhere";

@@ -203,7 +203,7 @@ static void a_network_that_is_not_encrypted(void **state)
 		option.key = text(cases[i].key);
 		option.value = text(cases[i].value);
 		assert_int_equal(worker_assign(worker, &all), 0);
-		assert_int_equal(bed_has("say network back is not encrypted"), cases[i].said);
+		assert_int_equal(bed_has("say warning: network back is not encrypted"), cases[i].said);
 		assert_non_null(message_files_find(&worker->networks, id));
 		bed_forget();
 		assert_int_equal(worker_assign(worker, &all), 0);

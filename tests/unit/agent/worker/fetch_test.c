@@ -126,18 +126,18 @@ static void what_is_said_of_a_failure(void **state)
 	want("t1", "new");
 	bed_forget();
 	bed_pulled(-EACCES, "denied");
-	bed_asked("say pulling new: denied; say task t1 of web: denied; t1 is REJECTED: denied");
+	bed_asked("say warning: pulling new: denied; say warning: task t1 of web: denied; t1 is REJECTED: denied");
 	/* As a real swarm has it where no registry answers. */
 	want("t2", "new");
 	bed_forget();
 	bed_pulled(-EHOSTUNREACH, "no route");
-	bed_asked("say pulling new: no route; say task t2 of web: No such image: new; "
+	bed_asked("say warning: pulling new: no route; say warning: task t2 of web: No such image: new; "
 		  "t2 is REJECTED: No such image: new");
 	/* It came, and is gone again. */
 	want("t3", "new");
 	bed_forget();
 	bed_pulled(0, NULL);
-	bed_asked("say task t3 of web: No such image: new; t3 is REJECTED: No such image: new");
+	bed_asked("say warning: task t3 of web: No such image: new; t3 is REJECTED: No such image: new");
 	bed_fail("pull", -EAGAIN);
 	want("t4", "new");
 	assert_true(bed_has("t4 is REJECTED: pulling new: Resource temporarily unavailable"));
@@ -158,7 +158,7 @@ static void no_news_in_time(void **state)
 	bed_pass(4999);
 	bed_asked("");
 	bed_pass(1);
-	assert_true(bed_has("say task t1: no news of app in time; taking the image that is here; "
+	assert_true(bed_has("say warning: task t1: no news of app in time; taking the image that is here; "
 			    "cancel; create t1"));
 	assert_int_equal(task->status.state, FL__TASK_STATE__RUNNING);
 	/* What nobody waits for any more is not joined. */
@@ -167,7 +167,7 @@ static void no_news_in_time(void **state)
 	assert_true(bed_has("refresh app:latest"));
 	bed_forget();
 	bed_pulled(-EHOSTUNREACH, "no route");
-	assert_true(bed_has("say pulling app: no route; create t2"));
+	assert_true(bed_has("say warning: pulling app: no route; create t2"));
 	/* Nor is it asked for again. */
 	bed_fail("refresh", -EAGAIN);
 	want("t3", "app");

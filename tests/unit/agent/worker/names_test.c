@@ -68,10 +68,10 @@ static void bad_entries_spoil_no_list(void **state)
 	(void)state;
 	bed_forget();
 	task_keep_usable_names(task, &node, &texts, &made);
-	bed_asked("say a bad line; say task t1: ignoring --dns \"ns.test\": it is not an IP address; "
-		  "say task t1: ignoring --dns-search \"a..test\": it is not a domain name; "
-		  "say task t1: ignoring --dns-option \"a\": it is not one line of at most 1,023 characters; "
-		  "say task t1: ignoring --host \"db 192.0.2.7\": it is not an IP address followed by a name");
+	bed_asked("say a bad line; say warning: task t1: ignoring --dns \"ns.test\": it is not an IP address; "
+		  "say warning: task t1: ignoring --dns-search \"a..test\": it is not a domain name; "
+		  "say warning: task t1: ignoring --dns-option \"a\": it is not one line of at most 1,023 characters; "
+		  "say warning: task t1: ignoring --host \"db 192.0.2.7\": it is not an IP address followed by a name");
 	check_list(made.dns, "192.0.2.1", "fe80::1%eth0");
 	check_list(made.dns_search, "a.test", "b.test.");
 	check_list(made.dns_options, "rotate", "ndots:2");
@@ -120,7 +120,7 @@ static void what_names_there_are(void **state)
 	bed_asked("overlay; overlay");
 	bed_fail("overlay", -ENOMEM);
 	worker_names_tell(&bed.worker, &overlay);
-	bed_asked("overlay; say tasks hear of no new names: out of memory");
+	bed_asked("overlay; say warning: tasks hear of no new names: out of memory");
 }
 
 int main(void)

@@ -86,7 +86,7 @@ static void a_machine_that_refuses(void **state)
 		outside_want(outside, true);
 		bed_asked("forward by up0; nft rules");
 		bed_nft(cases[i].code, cases[i].output);
-		snprintf(said, sizeof(said), "say tasks have no way out: %s", cases[i].said);
+		snprintf(said, sizeof(said), "say warning: tasks have no way out: %s", cases[i].said);
 		bed_asked(said);
 		assert_string_equal(outside->problem, cases[i].said);
 		assert_false(outside_is_awaited(outside));
@@ -124,12 +124,12 @@ static void a_program_that_cannot_be_run(void **state)
 	(void)state;
 	bed_fail("nft", -EMFILE);
 	outside_want(outside, true);
-	bed_asked("forward by up0; nft rules; say tasks have no way out: Too many open files");
+	bed_asked("forward by up0; nft rules; say warning: tasks have no way out: Too many open files");
 	assert_false(outside->busy);
 	bed_fail("nft", 0);
 	bed_fail("plan rules", -EIO);
 	bed_pass(5000);
-	assert_true(bed_has("say tasks have no way out: Input/output error"));
+	assert_true(bed_has("say warning: tasks have no way out: Input/output error"));
 }
 
 /* systemctl restart nftables */
@@ -202,7 +202,7 @@ static void what_the_node_forwards(void **state)
 	bed.is_router = false;
 	bed_fail("forward by", -EROFS);
 	outside_want(outside, true);
-	assert_true(bed_has("say tasks have no way out by up0: Read-only file system"));
+	assert_true(bed_has("say warning: tasks have no way out by up0: Read-only file system"));
 }
 
 static void in_a_cluster(void **state)

@@ -370,7 +370,7 @@ static void assert_starts_after(const char *id, uint64_t wait_ms)
 	bed_pass(wait_ms - 2);
 	assert_false(bed_has("start t"));
 	bed_pass(2);
-	assert_true(bed_has("hurry names; say task"));
+	assert_true(bed_has("hurry names; say warning: task"));
 	assert_true(bed_has("start t"));
 }
 

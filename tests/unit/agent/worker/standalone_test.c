@@ -201,7 +201,7 @@ static void test_one_that_cannot_be_made(void **state)
 	bed_fail("later create", -ENOSPC);
 	bed_own("c1");
 	bed_run();
-	assert_true(bed_has("say container c1: container: No space left on device; "
+	assert_true(bed_has("say warning: container c1: container: No space left on device; "
 			    "done ENOSPC: container: No space left on device"));
 	assert_null(bed.worker.first); /* nothing stays */
 }

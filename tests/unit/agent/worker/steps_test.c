@@ -87,7 +87,7 @@ static void a_start_that_fails(void **state)
 	bed_fail("later start", -ENOEXEC);
 	const struct task *task = bed_task("t1");
 	bed_run();
-	assert_true(bed_has("start t1; say task t1 of web: container: Exec format error; "
+	assert_true(bed_has("start t1; say warning: task t1 of web: container: Exec format error; "
 			    "t1 is FAILED: container: Exec format error; forbid 3"));
 	assert_int_equal(task->status.exit_code, 127);
 	assert_false(bed_has("RUNNING"));
@@ -216,8 +216,7 @@ static void its_disk_is_full(void **state)
 	assert_int_equal(rmdir(path), 0);
 	bed_task("t1");
 	bed_run();
-	assert_true(bed_has(
-	    "say task t1: cannot keep its state: No such file or directory; t1 is RUNNING"));
+	assert_true(bed_has("say warning: task t1: cannot keep its state: No such file or directory; t1 is RUNNING"));
 	assert_int_equal(mkdir(path, 0700), 0);
 }
 
@@ -239,8 +238,7 @@ static void a_stop_that_fails_is_tried_again(void **state)
 	bed_forget();
 	bed_fail("stop", -EIO);
 	want(task, SHUTDOWN);
-	bed_asked(
-	    "stop t1; say task t1: cannot stop its container: Input/output error; trying again");
+	bed_asked("stop t1; say warning: task t1: cannot stop its container: Input/output error; trying again");
 	bed_pass(999);
 	bed_asked("");
 	bed_fail("stop", 0);
@@ -258,12 +256,12 @@ static void a_deletion_that_fails_is_tried_again(void **state)
 	bed_forget();
 	bed_fail("delete", -EBUSY);
 	want(task, FL__TASK_STATE__REMOVE);
-	bed_asked("delete t1; say task t1: cannot delete its container: Device or resource busy; "
+	bed_asked("delete t1; say warning: task t1: cannot delete its container: Device or resource busy; "
 		  "trying again");
 	bed_fail("delete", 0);
 	bed_fail("later delete", -EIO);
 	bed_pass(1000);
-	bed_asked("delete t1; say task t1: cannot delete its container: Input/output error; trying "
+	bed_asked("delete t1; say warning: task t1: cannot delete its container: Input/output error; trying "
 		  "again");
 	assert_non_null(task->container);
 	bed_fail("later delete", 0);

@@ -192,7 +192,7 @@ static void test_who_cannot_answer(void **state)
 	refuse(3, -ENOENT, "network appid not found");
 	assert_int_equal(a.code, 0);
 	assert_string_equal(attachment_lost(a.attachment), "network appid not found");
-	assert_string_equal(line, "container a is on its network no more: network appid not found");
+	assert_string_equal(line, "warning: container a is on its network no more: network appid not found");
 	attachments_set_leader(all, ATTACHMENTS_NO_SWARM);
 	assert_string_equal(attachment_lost(a.attachment), "this node has left the swarm");
 	attachment_close(a.attachment);

@@ -21,6 +21,13 @@ void __wrap_raft_unreachable(struct raft *r, uint64_t id)
 	note("%" PRIu64 " later", id);
 }
 
+typeof(transport_peer_address) __wrap_transport_peer_address;
+const char *__wrap_transport_peer_address(struct transport *transport, uint64_t id)
+{
+	(void)transport;
+	return id == 1 ? "one" : "another";
+}
+
 /* Member 3 is none any more. */
 typeof(raft_get_progress) __wrap_raft_get_progress;
 int __wrap_raft_get_progress(const struct raft *r, uint64_t id, struct raft_progress *progress)
@@ -82,10 +89,10 @@ static void what_cannot_be_read_is_wanted_again(void **state)
 	(void)state;
 	put_in_force(10);
 	parts.open_err = -EMFILE;
-	assert_string_equal(gets(1, 0, 0), "snapshot for 0000000000000001: does not open, 1 later");
+	assert_string_equal(gets(1, 0, 0), "warning: snapshot for node one: does not open, 1 later");
 	parts.open_err = 0;
 	parts.read_err = -EBADMSG;
-	assert_string_equal(gets(1, 0, 0), "snapshot for 0000000000000001: is damaged, 1 later");
+	assert_string_equal(gets(1, 0, 0), "warning: snapshot for node one: is damaged, 1 later");
 	parts.read_err = 0;
 	assert_string_equal(gets(1, 0, 0), "10 at 0");
 }
