@@ -83,8 +83,8 @@ static void complain(struct checks *checks, const struct check_probe *probe, con
 	if (checks->now_ns < checks->complain_ns)
 		return;
 	checks->complain_ns = checks->now_ns + COMPLAINT_NS;
-	say(checks, "%s was not checked, and keeps its state: %s", check_server_text(&probe->servers->verdict->server).text,
-	    reason);
+	say(checks, "warning: %s was not checked, and keeps its state: %s",
+	    check_server_text(&probe->servers->verdict->server).text, reason);
 }
 
 static void read_clock(struct checks *checks)
@@ -114,7 +114,7 @@ static void save(struct checks *checks)
 	const int rc = check_verdicts_write(checks->options.run_dir, &checks->roster.verdicts);
 
 	if (rc < 0 && !checks->save_error)
-		say(checks, "cannot write %s/" CHECK_VERDICTS_FILE ": %s; health checks continue", checks->options.run_dir,
+		say(checks, "warning: cannot write %s/" CHECK_VERDICTS_FILE ": %s; health checks continue", checks->options.run_dir,
 		    strerror(-rc));
 	checks->save_error = rc;
 	checks->state_unsaved &= rc < 0;
@@ -130,7 +130,7 @@ static void save_within(struct checks *checks, int64_t pause_ns)
 static void notify(struct checks *checks, const struct check_link *server, enum check_role role)
 {
 	if (!check_notices_add(&checks->notices, server, role))
-		say(checks, "%s: a command is left out, because too many are waiting", server->verdict->server.service);
+		say(checks, "warning: %s: a command is left out, because too many are waiting", server->verdict->server.service);
 }
 
 static void follow_quorum(struct checks *checks, struct check_link *service)
@@ -138,7 +138,8 @@ static void follow_quorum(struct checks *checks, struct check_link *service)
 	if (!service->quorum)
 		return;
 	if (check_quorum_judge(service)) {
-		say(checks, "%s %s its quorum", service->verdict->server.service,
+		say(checks, "%s%s %s its quorum",
+		    service->quorum_state == CHECK_UP ? "" : "warning: ", service->verdict->server.service,
 		    service->quorum_state == CHECK_UP ? "has" : "lacks");
 		notify(checks, service, service->quorum_state == CHECK_UP ? CHECK_QUORUM_UP : CHECK_QUORUM_DOWN);
 	}
@@ -158,8 +159,8 @@ static void publish(struct checks *checks, const struct check_probe *probe, bool
 		checks->changed |= verdict->usable != (verdict->health.state == CHECK_UP);
 		checks->changed |= before == CHECK_PENDING && !verdict->usable; /* "on_down" has spared it so far */
 		verdict->usable = verdict->health.state == CHECK_UP;
-		say(checks, "%s is %s: %s", check_server_text(&verdict->server).text, check_state_names[verdict->health.state],
-		    verdict->health.reason);
+		say(checks, "%s%s is %s: %s", verdict->usable ? "" : "warning: ", check_server_text(&verdict->server).text,
+		    check_state_names[verdict->health.state], verdict->health.reason);
 		notify(checks, link->server, verdict->usable ? CHECK_NOTIFY_UP : CHECK_NOTIFY_DOWN);
 		follow_quorum(checks, link->service);
 	}
@@ -205,7 +206,8 @@ static void conclude(struct checks *checks, struct check_probe *probe)
 static void conclude_notice(struct checks *checks, const struct check_attempt *attempt)
 {
 	if (attempt->result != CHECK_PASSED)
-		say(checks, "%s: %s has failed: %s", attempt->service, attempt->plan->spec.request.command.bytes, attempt->reason);
+		say(checks, "warning: %s: %s has failed: %s", attempt->service, attempt->plan->spec.request.command.bytes,
+		    attempt->reason);
 	check_notices_pop(&checks->notices, &checks->pool);
 }
 
@@ -460,7 +462,7 @@ int checks_open(const struct checks_options *options, struct checks **checks, st
 	}
 	rc = check_verdicts_recover(options->run_dir, &made->roster.verdicts);
 	if (rc < 0)
-		say(made, "cannot read %s/" CHECK_VERDICTS_FILE ": %s; health checks start afresh", options->run_dir,
+		say(made, "warning: cannot read %s/" CHECK_VERDICTS_FILE ": %s; health checks start afresh", options->run_dir,
 		    strerror(-rc));
 	*checks = made;
 	return 0;

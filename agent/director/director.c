@@ -166,7 +166,7 @@ static int open_supervisor(struct director *d)
 	struct error error;
 
 	if (err) {
-		error_set(&error, err, "cannot restore %s/" OVERRIDES_FILE ": %s; repeat the commands with --local",
+		error_set(&error, err, "warning: cannot restore %s/" OVERRIDES_FILE ": %s; repeat the commands with --local",
 			  d->setup.state_dir, strerror(-err));
 		log_line(d, error.message);
 	}

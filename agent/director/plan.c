@@ -211,6 +211,14 @@ static void withhold_addresses(const struct director *d, struct dp_plan *plan)
 			others->addresses[plan->dp.withheld_count++] = others->addresses[i];
 }
 
+static void log_warning(const struct director *d, const struct error *warning)
+{
+	struct error line;
+
+	error_set(&line, 0, "warning: %s", warning->message);
+	d->setup.log(d->setup.context, line.message);
+}
+
 /* The node sees to this itself, because no leader could reach it to undo the service. */
 static void keep_own_ports(struct director *d, struct dp_plan *plan)
 {
@@ -226,7 +234,7 @@ static void keep_own_ports(struct director *d, struct dp_plan *plan)
 	}
 	kept_ports_take_out(&kept, plan, &warning);
 	if (warning.code && strcmp(warning.message, d->port_warning.message) != 0)
-		d->setup.log(d->setup.context, warning.message);
+		log_warning(d, &warning);
 	d->port_warning = warning;
 }
 
@@ -236,12 +244,10 @@ static void warn_of_limits(struct director *d, const struct dp_plan *plan)
 					   .flows = d->state->max_flows,
 					   .slots = d->state->max_slots,
 					   .backends = d->state->max_backends};
-	struct error warning = {0}, line;
+	struct error warning = {0};
 
-	if (sizes_check_limits(&options, &plan->dp, &warning) && strcmp(warning.message, d->limits_warning.message) != 0) {
-		error_set(&line, 0, "warning: %s", warning.message);
-		d->setup.log(d->setup.context, line.message);
-	}
+	if (sizes_check_limits(&options, &plan->dp, &warning) && strcmp(warning.message, d->limits_warning.message) != 0)
+		log_warning(d, &warning);
 	d->limits_warning = warning;
 }
 

@@ -48,7 +48,7 @@ static int open_metrics(struct daemon *d)
 	const int err = binder_open(d->binder, (struct binder_listener){"--metrics-addr", serve_metrics, d}, &error);
 
 	if (err)
-		static_log("%s", error.message);
+		static_log_error("%s", error.message);
 	return err;
 }
 
@@ -139,7 +139,7 @@ static int run(struct daemon *d)
 	const int err = watchdog_start();
 
 	if (err) {
-		static_log("cannot start the watchdog's thread: %s", strerror(-err));
+		static_log_error("cannot start the watchdog's thread: %s", strerror(-err));
 		return err;
 	}
 	while (!r->lost) {
@@ -179,7 +179,7 @@ static int open_events(struct daemon *d)
 	d->signals = signalfd(-1, &set, SFD_CLOEXEC);
 	if (d->signals >= 0)
 		return 0;
-	static_log("cannot wait for events: %s", strerror(errno));
+	static_log_error("cannot wait for events: %s", strerror(errno));
 	return -EIO;
 }
 
@@ -198,7 +198,7 @@ int static_daemon_run(const struct static_options *options, struct binder *binde
 	int err = open_events(&d);
 
 	if (!err && !options->check && (err = claim_node(options, &error)))
-		static_log("%s", error.message);
+		static_log_error("%s", error.message);
 	if (!err) {
 		saving_restore(options);
 		err = running_reload(&d.running, &error);
@@ -208,7 +208,7 @@ int static_daemon_run(const struct static_options *options, struct binder *binde
 	if (!err && !options->check) {
 		d.control = control_listen(options->run_dir, &error);
 		if (d.control < 0)
-			static_log("%s; `fairlead drain` and `reload` will not work", error.message);
+			static_log("warning: %s; `fairlead drain` and `reload` will not work", error.message);
 		saving_save_reload(&d.saving, options);
 		malloc_trim(0);
 		err = run(&d);

@@ -7,7 +7,7 @@ mesh_file_dep = declare_dependency(link_with: mesh_file_lib, dependencies: mesh_
 static_control_dep = declare_dependency(link_with: static_library('static_control', 'control.c', dependencies: base_dep))
 static_mode_deps = [mesh_file_dep, supervisor_dep, library_dep, metrics_dep, static_control_dep, version_dep]
 static_mode_lib = static_library('static_mode',
-  'agent.c', 'daemon.c', 'journal.c', 'mode.c', 'running.c', 'saving.c', 'stage.c', 'uses.c',
+  'agent.c', 'daemon.c', 'journal.c', 'mode.c', 'log.c', 'running.c', 'saving.c', 'stage.c', 'uses.c',
   dependencies: static_mode_deps)
 static_mode_dep = declare_dependency(link_with: static_mode_lib, dependencies: static_mode_deps)
 configure_file(input: 'fairlead-balancer.service.in', output: 'fairlead-balancer.service',

@@ -75,7 +75,7 @@ static int run(const struct static_options *d, const struct static_page_options 
 	int status;
 
 	if (has_page && ops->check(options, &error)) {
-		static_log("%s", error.message);
+		static_log_error("%s", error.message);
 		return 2;
 	}
 	if (!d->check) {
@@ -83,7 +83,7 @@ static int run(const struct static_options *d, const struct static_page_options 
 		dp_log_set_default(log_take_line);
 	}
 	if (has_page && !d->check && binder_open(&binder, (struct binder_listener){"--page-addr", open_page, &page}, &error)) {
-		log_write(SEVERITY_ERROR, error.message);
+		static_log_error("%s", error.message);
 		return 1;
 	}
 	status = static_daemon_run(d, &binder);
@@ -154,14 +154,14 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 		case 'L':
 			d.connection_log = optarg;
 			if (dp_log_check_destination(optarg, &error)) {
-				static_log("--connection-log: %s", error.message);
+				static_log_error("--connection-log: %s", error.message);
 				return 2;
 			}
 			break;
 		case 'M':
 			d.metrics_address = optarg;
 			if (metrics_address_parse(optarg, &address, &error)) {
-				static_log("%s", error.message);
+				static_log_error("%s", error.message);
 				return 2;
 			}
 			break;
@@ -180,19 +180,19 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 		case 'd':
 			d.ops = dataplane_named(optarg);
 			if (!d.ops) {
-				static_log("--dataplane %s: xdp and dpdk are known", optarg);
+				static_log_error("--dataplane %s: xdp and dpdk are known", optarg);
 				return 2;
 			}
 			break;
 		case 'm':
 			if (!dp_uplink_mode_parse(optarg, &d.uplink_mode)) {
-				static_log("--uplink-mode %s: auto, xdp and tc are known", optarg);
+				static_log_error("--uplink-mode %s: auto, xdp and tc are known", optarg);
 				return 2;
 			}
 			break;
 		case 'k':
 			if (!split(optarg, d.dpdk_arguments)) {
-				static_log("--dpdk: more than %d arguments", DPDK_ARGUMENTS_MAX);
+				static_log_error("--dpdk: more than %d arguments", DPDK_ARGUMENTS_MAX);
 				return 2;
 			}
 			break;
@@ -208,12 +208,13 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 		}
 	}
 	if (!d.file || optind < argc) {
-		static_log("%s\nSee '%s --help'.", d.file ? "too many arguments" : "--static FILE is required",
-			   program_invocation_short_name);
+		static_log_error("%s\nSee '%s --help'.", d.file ? "too many arguments" : "--static FILE is required",
+				 program_invocation_short_name);
 		return 2;
 	}
 	if ((page.address || page.token_file) && !page_ops) {
-		static_log("the live page needs the package fairlead; install it, or leave out --page-addr and --page-token-file");
+		static_log_error(
+		    "the live page needs the package fairlead; install it, or leave out --page-addr and --page-token-file");
 		return 2;
 	}
 	/* Daemons with run directories of their own must not share one state. */

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,20 +12,7 @@
 #include "agent/static/stage.h"
 #include "agent/static/uses.h"
 #include "control/base/cleanup.h"
-#include "control/base/notify.h"
 #include "dataplane/library/run_file.h"
-
-void static_log(const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	if (!notify_has_journal()) /* the journal adds the name itself */
-		fprintf(stderr, "%s: ", program_invocation_short_name);
-	vfprintf(stderr, format, args);
-	fputc('\n', stderr);
-	va_end(args);
-}
 
 /* Everything that a reload reads. */
 struct static_config {
@@ -125,7 +111,7 @@ static int read_mesh(const struct running *r, struct static_config *c, struct er
 	snprintf(last, sizeof(last), "%s/" DP_APPLIED_FILE, o->run_dir);
 	if (parse_file(o, last, c, &(struct error){0}))
 		return err;
-	static_log("%s", error->message);
+	static_log_error("%s", error->message);
 	static_log("warning: serving the last good version of %s; correct the file, and reload", o->file);
 	return 0;
 }
@@ -171,7 +157,7 @@ static void write_journal(const struct running *r)
 	struct error error;
 
 	if (agent_write_names(r->lb, &error))
-		static_log("%s", error.message);
+		static_log("warning: %s", error.message);
 }
 
 /* The description changes when interfaces come or change, and when fairlead-dpdk starts or ends. */
@@ -218,13 +204,15 @@ static void write_files(const struct running *r, const struct static_config *c)
 	if (!err)
 		err = run_file_write(o->run_dir, DP_APPLIED_FILE, print_bytes, c, &error);
 	if (err)
-		static_log("%s", error.message);
+		static_log("warning: %s", error.message);
 }
 
 static int commit(struct running *r, struct static_config *c, struct error *error)
 {
-	const int err = take_error(fairlead_commit(r->lb), error);
+	int err;
 
+	static_log_name_nodes(c->mesh);
+	err = take_error(fairlead_commit(r->lb), error);
 	log_status(r, !err);
 	if (err)
 		return err;
@@ -248,7 +236,7 @@ int running_reload(struct running *r, struct error *error)
 	fairlead_abort(r->lb);
 	if (!err)
 		return 0;
-	static_log("%s", error->message);
+	static_log_error("%s", error->message);
 	if (running_mesh(r) && err != -ENOTRECOVERABLE)
 		static_log("the mesh that runs stays as it is");
 	return err;
@@ -296,7 +284,7 @@ int running_work(struct running *r)
 
 	if (result < 0 && strcmp(r->work_error.message, fairlead_last_error()) != 0) {
 		take_error(result, &r->work_error);
-		static_log("%s", r->work_error.message);
+		static_log_error("%s", r->work_error.message);
 	}
 	if (events)
 		r->work_error = (struct error){0};

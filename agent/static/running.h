@@ -3,6 +3,7 @@
 #define FL_AGENT_STATIC_RUNNING_H
 /* The configuration in force, and every change to it. A change that fails leaves the previous one in the tables. */
 #include "agent/static/daemon.h"
+#include "agent/static/log.h"
 #include "control/base/json_file.h"
 #include "dataplane/library/daemon.h"
 
@@ -16,8 +17,6 @@ struct running {
 	struct error work_error; /* the last one logged */
 	char *described;         /* the last line logged about the data plane */
 };
-
-__attribute__((format(printf, 1, 2))) void static_log(const char *format, ...);
 
 /* Reads the files and applies them; with options->check it only checks them. Logs the outcome. */
 int running_reload(struct running *r, struct error *error);

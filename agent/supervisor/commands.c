@@ -9,7 +9,7 @@ void supervisor_store_overrides(const struct supervisor *s)
 	struct error error;
 
 	if (overrides_store(s->options.overrides_dir, &s->overrides, &error))
-		supervisor_log(s, error.message);
+		supervisor_warn(s, &error);
 }
 
 /* Why the backend may get no clients all the same. */

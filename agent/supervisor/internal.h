@@ -50,6 +50,14 @@ static inline void supervisor_log(const struct supervisor *s, const char *line)
 	s->options.log(s->options.context, line);
 }
 
+static inline void supervisor_warn(const struct supervisor *s, const struct error *warning)
+{
+	char line[sizeof("warning: ") + sizeof(warning->message)];
+
+	snprintf(line, sizeof(line), "warning: %s", warning->message);
+	supervisor_log(s, line);
+}
+
 /* Is that the configuration which the service has taken? Its nodes may differ. */
 bool supervised_has(const struct supervised *service, const struct static_service *configured);
 /* service.c. index: in s->mesh. Both return 0 or -ENOMEM, and the service then stays due. */

@@ -35,8 +35,8 @@ void refusals_log(struct refusals *refusals, const struct dp_view *view, void (*
 		const uint64_t flows = counters.packets[kinds[i].reason];
 
 		if (refusals->has_counts && flows > refusals->flows[i]) {
-			snprintf(line, sizeof(line), "%s: refused %" PRIu64 " new flows; %s", lb_reason_name(kinds[i].reason),
-				 flows - refusals->flows[i], kinds[i].cure);
+			snprintf(line, sizeof(line), "warning: %s: refused %" PRIu64 " new flows; %s",
+				 lb_reason_name(kinds[i].reason), flows - refusals->flows[i], kinds[i].cure);
 			log(context, line);
 			refusals->due_ms = dp_now_ms() + SILENCE_MS;
 		}

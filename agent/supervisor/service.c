@@ -179,15 +179,13 @@ struct warnings {
 static void log_if_new(void *context, struct error *warning)
 {
 	const uint64_t digest = ring_name(warning->message, strlen(warning->message));
-	char line[sizeof("warning: ") + sizeof(warning->message)];
 	struct warnings *warnings = context;
 
 	(void)ARRAY_ADD(warnings->digests, warnings->count, digest); /* else it is logged again */
 	for (size_t i = 0; i < warnings->service->warning_count; i++)
 		if (warnings->service->warnings[i] == digest)
 			return;
-	snprintf(line, sizeof(line), "warning: %s", warning->message);
-	supervisor_log(warnings->supervisor, line);
+	supervisor_warn(warnings->supervisor, warning);
 }
 
 static void note_problem(void *context, struct error *warning)

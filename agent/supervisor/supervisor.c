@@ -163,7 +163,7 @@ static void advance(struct supervisor *s)
 	if (err == -EAGAIN)
 		return;
 	if (err && strcmp(error.message, s->logged.message) != 0)
-		supervisor_log(s, error.message);
+		supervisor_warn(s, &error);
 	s->logged = error;
 	if (s->generation != generation)
 		s->news |= SUPERVISOR_SERVERS;

@@ -39,7 +39,9 @@ struct announcer {
 	struct speaker *speaker;
 };
 
-__attribute__((format(printf, 3, 4))) static void say(const struct family *a, uint32_t i, const char *format, ...)
+enum news { EVENT, FAILURE };
+
+__attribute__((format(printf, 4, 5))) static void say(const struct family *a, uint32_t i, enum news news, const char *format, ...)
 {
 	char text[200];
 	va_list args;
@@ -47,7 +49,8 @@ __attribute__((format(printf, 3, 4))) static void say(const struct family *a, ui
 	va_start(args, format);
 	vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
-	dp_log("announced address %s: %s", ip_address_text(pinned_announce_address(a->pinned, i)).text, text);
+	dp_log("%sannounced address %s: %s", news == FAILURE ? "warning: " : "",
+	       ip_address_text(pinned_announce_address(a->pinned, i)).text, text);
 }
 
 /* -- interfaces -------------------------------------------------------------------------------- */
@@ -100,7 +103,7 @@ static void follow_link(struct family *a, uint32_t i, struct subnet_link link)
 		link.ifindex = 0;
 	err = link.ifindex ? listen_on(a, i, link.ifindex) : 0;
 	if (err && err != address->link_error)
-		say(a, i, "cannot %s: %s", a->nd ? "listen for neighbour solicitations" : "attach the tc filter for ARP",
+		say(a, i, FAILURE, "cannot %s: %s", a->nd ? "listen for neighbour solicitations" : "attach the tc filter for ARP",
 		    strerror(-err));
 	address->link_error = err;
 	address->filtered = err ? 0 : link.ifindex;
@@ -164,16 +167,19 @@ static void log_changes(struct family *a, uint32_t i, uint64_t now_ms)
 	const bool is_useless = entry->addr_be && address->services.unserved && !address->services.served;
 
 	if (held != address->held)
-		say(a, i, "this node %s", held ? "holds it" : "no longer holds it");
+		say(a, i, EVENT, "this node %s", held ? "holds it" : "no longer holds it");
 	if (has_other_key && !address->contested)
-		say(a, i, "conflict: its holder has another \"key\"; give all nodes the same one");
+		say(a, i, FAILURE, "conflict: its holder has another \"key\"; give all nodes the same one");
 	else if (contested && !address->contested)
-		say(a, i, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
+		say(a, i, FAILURE, "conflict: %s has it too; remove it there (see `fairlead addresses`)",
 		    entry->is_local ? "an interface of this node" : "another machine");
+	else if (!contested && address->contested && entry->addr_be)
+		say(a, i, EVENT, "the conflict has ended");
 	if (entry->addr_be && address->is_useless != is_useless)
-		say(a, i, "this node has %s", address->is_useless ? "a usable backend for it again" : "no usable backend for it");
+		say(a, i, is_useless ? FAILURE : EVENT, "this node has %s",
+		    address->is_useless ? "a usable backend for it again" : "no usable backend for it");
 	if (address->has_no_witness != address->unwitnessed && entry->ifindex)
-		say(a, i, "%s",
+		say(a, i, address->unwitnessed ? EVENT : FAILURE, "%s",
 		    address->unwitnessed ? "a neighbour on its link answers again"
 					 : "no neighbour on its link answers; check the link");
 	address->unwitnessed = address->has_no_witness;
@@ -209,7 +215,7 @@ static void work(struct family *a, const struct family *partner, struct announci
 		const int err = announce_routing_follow(a, i, forwards, a->repairs);
 
 		if (err && err != a->addresses[i].route_error)
-			say(a, i, "cannot change its route: %s", strerror(-err));
+			say(a, i, FAILURE, "cannot change its route: %s", strerror(-err));
 		a->addresses[i].route_error = err;
 		log_changes(a, i, now_ms);
 	}
@@ -310,7 +316,7 @@ static void put(struct family *a, struct election *e, const struct announce_item
 		e->addresses[at] = (struct election_address){0};
 	}
 	if (item->is_vtep && !a->addresses[at].is_vtep)
-		say(a, at, "conflict: it is another node's own address; choose another one");
+		say(a, at, FAILURE, "conflict: it is another node's own address; choose another one");
 	table->entries[at].methods = item->methods;
 	a->addresses[at].is_vtep = item->is_vtep;
 	a->addresses[at].is_away = item->is_away;
@@ -482,7 +488,7 @@ int announcer_apply(struct announcer **announcer, const char *pin_dir, const str
 	if (err)
 		return error_set(error, err, "cannot start the election of announced addresses: %s", strerror(-err));
 	if (list->skipped && list->skipped != (*announcer)->skipped)
-		dp_log("the highest %u addresses are not announced: the limit with %u nodes is %u", list->skipped,
+		dp_log("warning: the highest %u addresses are not announced: the limit with %u nodes is %u", list->skipped,
 		       list->mesh.peer_count + 1, list->count);
 	(*announcer)->skipped = list->skipped;
 	for (int ipv6 = 0; ipv6 <= 1 && !err; ipv6++)

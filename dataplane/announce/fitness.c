@@ -131,7 +131,8 @@ void fitness_consult_election(struct family *a, const struct family *partner, st
 	a->has_silent_router = e->has_silent_router;
 	speaker_unlock(a->speaker);
 	if (a->is_behind && !was_behind)
-		dp_log("a peer has a later configuration, so this node gives its IPv%d addresses up; check its way to the managers",
+		dp_log("warning: a peer has a later configuration, so this node gives its IPv%d addresses up; "
+		       "check its way to the managers",
 		       a->nd ? 6 : 4);
 }
 

@@ -219,7 +219,7 @@ class SameFilesTest(Modes, unittest.TestCase):
         self.wait_all(lambda host: len(self.logged(host, " is up")), 2)
         self.close_port(self.one)
         self.wait_all(lambda host: len(self.logged(host, " is down")), 1)
-        lines = [sorted(self.logged(host, r"warning|\.test|web")) for host in self.lab.hosts]
+        lines = [sorted(self.logged(host, r"left out|no effect|\.test|web")) for host in self.lab.hosts]
         self.assertEqual(lines, lines[:1] * 3)
         for part in "224.0.0.1 is left out", "absent.test. does not resolve", "stands for 2 servers", '"ring_size" has no effect':
             self.assertEqual(sum(part in line for line in lines[0]), 1, (part, lines[0]))
@@ -243,7 +243,7 @@ class SameFilesTest(Modes, unittest.TestCase):
         for entry, keys in cases:
             self.load(entry, vips=[VIP])
             expected += keys
-            self.wait_all(lambda host: re.findall(r'"([\w.]+)" has no effect', " ".join(self.logged(host, "warning"))), expected)
+            self.wait_all(lambda host: re.findall(r'"([\w.]+)" has no effect', " ".join(self.logged(host, "Z warn "))), expected)
 
     def test_server_on_the_node_outlives_a_link_local_address(self):
         """The kernel lists an address of a narrower scope first. The program listens on the uplink's own address alone."""

@@ -38,7 +38,7 @@ class Balancer:
 
         def started(_):
             for guest in self.guests:
-                stage.wait(lambda: guest.run(f"grep 'fairleadd: ready' {TERMINAL}"), f"{guest.name} is ready", seconds=900)
+                stage.wait(lambda: guest.run(f"grep 'info  ready' {TERMINAL}"), f"{guest.name} is ready", seconds=900)
             self.wait_backends("web1 web2", first.ip, second.ip)
         for guest in self.guests:
             stage.type(guest, "systemctl stop fairleadd")

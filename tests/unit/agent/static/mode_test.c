@@ -207,10 +207,10 @@ static void a_life(void **state)
 	start_with_mesh("");
 	says("open eth0 - 0");
 	says("apply web rules 1");
-	says("fairleadd: it forwards");
+	says("Z info  it forwards");
 	says("mesh.json: 2 services, 2 published ports, 3 backends; 5 services changed, 4 slots "
 	     "moved");
-	says("fairleadd: ready");
+	says("Z info  ready");
 	snprintf(path, sizeof(path), "%s/run/names", folder);
 	names = fopen(path, "r");
 	assert_non_null(names);
@@ -218,14 +218,14 @@ static void a_life(void **state)
 	assert_string_equal(line, "node host1 0100630a 0100630a self\n");
 	fclose(names);
 	says("apply web rules 1"); /* an interface that was missed has come */
-	says("fairleadd: applied ");
+	says("Z info  applied ");
 	write_mesh("'name': 'web'", "'name': 'app'");
 	kill(daemon_, SIGHUP);
 	says("apply app rules 1");
-	says("fairleadd: applied ");
+	says("Z info  applied ");
 	kill(daemon_, SIGTERM);
 	says("handed over");
-	says("fairleadd: ending; the data plane goes on forwarding");
+	says("Z info  ending; the data plane goes on forwarding");
 	says("closed");
 	assert_int_equal(ends(), 0);
 }
@@ -242,18 +242,18 @@ static void files_that_do_not_fit(void **state)
 	kill(daemon_, SIGHUP);
 	says("apply bad");
 	says("apply web");
-	says("fairleadd: bad does not fit");
-	says("fairleadd: the mesh that runs stays as it is");
+	says("Z error bad does not fit");
+	says("Z info  the mesh that runs stays as it is");
 	write_mesh("'uplink': 'eth0'", "'uplink': 'eth1'");
 	kill(daemon_, SIGHUP);
 	says("the uplink cannot change from eth0 to eth1 while the daemon runs; restart it");
-	says("fairleadd: the mesh that runs stays as it is");
+	says("Z info  the mesh that runs stays as it is");
 	write_mesh("{", "[");
 	kill(daemon_, SIGHUP);
 	says("mesh.json");
-	says("fairleadd: the mesh that runs stays as it is");
+	says("Z info  the mesh that runs stays as it is");
 	kill(daemon_, SIGINT);
-	says("fairleadd: ending");
+	says("Z info  ending");
 	says("closed");
 	assert_int_equal(ends(), 0);
 }
@@ -283,7 +283,7 @@ static void options(void **state)
 	assert_int_equal(ends(), 0);
 	start_with_mesh("--uplink nothing --uplink-mode tc --pin-dir /pins --node host3");
 	says("open nothing /pins 2");
-	says("fairleadd: no such uplink");
+	says("Z error no such uplink");
 	assert_int_equal(ends(), 1);
 }
 
