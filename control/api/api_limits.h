@@ -17,6 +17,7 @@ enum {
 	API_HANDSHAKE_MS = 10000,
 	API_FAREWELL_MS = 5000, /* for a client to take the rest, and to hang up */
 	API_CALLER_BYTES = 128, /* of a certificate's common name and an address, with the NUL */
+	API_LIMIT_BYTES = 1024, /* of a certificate's limit, with the NUL */
 
 	/* Seconds. The same bound for: the next head on an idle connection, the whole of a body
 	 * that is buffered, and a plain reply of which the client takes nothing. */
@@ -24,10 +25,11 @@ enum {
 	API_SWEEP_PART = 4, /* a late connection is noticed within 1/4 of the timeout */
 
 	/* A request. */
-	API_SEGMENTS_MAX = 24,        /* of a path; image names have slashes */
-	API_PARAMS_MAX = 8,           /* {names} of a route's pattern */
-	API_QUERY_MAX = 512,          /* parameters of a query; docker images/get repeats names= */
-	API_BODY_BYTES_MAX = 4 << 20, /* a config's data takes 1000 KiB, base 64 4/3 of it */
+	API_SEGMENTS_MAX = 24,                /* of a path; image names have slashes */
+	API_PARAMS_MAX = 8,                   /* {names} of a route's pattern */
+	API_QUERY_MAX = 512,                  /* parameters of a query; docker images/get repeats names= */
+	API_BODY_BYTES_MAX = 4 << 20,         /* a config's data takes 1000 KiB, base 64 4/3 of it */
+	API_LIMITED_BODY_BYTES_MAX = 4 << 10, /* with a limited certificate; it is parsed on the loop */
 	API_BODY_DEPTH_MAX = 64,
 	API_PARSED_AT_ONCE_BYTES_MAX = 128 << 10, /* JSON; larger ones go to the thread pool */
 	API_PASSED_OVER_BYTES_MAX = 1 << 20,      /* of a body whose answer is certain; then it is cut */

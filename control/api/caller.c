@@ -44,14 +44,16 @@ static void read_common_name(const X509 *certificate, char name[ub_common_name +
 	OPENSSL_free(text);
 }
 
-void api_caller_of_certificate(const X509 *certificate, const struct sockaddr_storage *address, struct api_caller *caller)
+void api_caller_of_certificate(const STACK_OF(X509) * chain, const struct sockaddr_storage *address, struct api_caller *caller)
 {
 	char name[ub_common_name + 1] = "", host[INET6_ADDRSTRLEN];
 
-	*caller = (struct api_caller){0};
+	*caller = (struct api_caller){.rights.role = API_ROLE_ADMIN};
 	format_address(address, host);
-	if (certificate)
-		read_common_name(certificate, name);
+	if (chain) {
+		read_common_name(sk_X509_value(chain, 0), name);
+		api_rights_read(chain, &caller->rights);
+	}
 	snprintf(caller->name, sizeof(caller->name), "%s%s%s", name, *name ? " at " : "", host);
 }
 
@@ -62,7 +64,7 @@ void api_caller_of_socket(int fd, struct api_caller *caller)
 	struct ucred peer;
 	socklen_t peer_size = sizeof(peer);
 
-	*caller = (struct api_caller){0};
+	*caller = (struct api_caller){.rights.role = API_ROLE_ADMIN};
 	if (!getpeername(fd, (struct sockaddr *)&address, &address_size) && address.ss_family != AF_UNIX)
 		api_caller_of_certificate(NULL, &address, caller);
 	else if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &peer_size))

@@ -19,6 +19,7 @@
 #include "control/api/caller.h"
 #include "control/api/listen.h"
 #include "control/api/path.h"
+#include "control/api/redact.h"
 #include "control/api/request.h"
 #include "control/api/route.h"
 #include "control/api/server.h"
@@ -96,6 +97,14 @@ enum request_phase {
 	REQUEST_ANSWERED, /* with a response, which MHD may not have yet */
 };
 
+/* What limited certificates may do with one route. */
+struct api_grant {
+	const char *method, *pattern;
+	unsigned roles;          /* enum api_role */
+	api_redactor *redact;    /* of its answer; NULL: there is no secret in it */
+	const char *const *keys; /* that its body may have; NULL: none */
+};
+
 struct watch;
 
 struct api_request {
@@ -116,6 +125,8 @@ struct api_request {
 	struct api_path path;
 	const struct api_route *route;
 	void *context; /* the route's */
+	const struct api_grant *grant; /* by which it was admitted; NULL: its caller has no limit, or was refused */
+	bool is_redacted;
 	struct api_params params;
 	char *values[API_PARAMS_MAX];
 	struct api_query query;
@@ -160,6 +171,10 @@ bool api_request_drops_fields(const struct api_request *request);
 void api_request_lose(struct api_request *request);
 /* The handler's share ends. Frees the request where MHD's has ended too. */
 void api_request_settle(struct api_request *request);
+
+/* gate.c: after the route is known, and before its handler runs. False: it has been answered. */
+bool api_gate_admits_head(struct api_request *request);
+bool api_gate_admits_body(struct api_request *request);
 
 /* reply.c: the answer is this response, which may be NULL (no memory: the connection is closed).
  * Takes it. Does not settle. */

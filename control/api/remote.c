@@ -16,6 +16,7 @@ struct api_remote {
 	struct stream_home home;
 	struct api_remote_events events;
 	struct tls_context *tls;
+	bool asks_for_certificate;
 	struct listener *listener;
 	struct client *arriving[API_ARRIVING_MAX];
 	unsigned int arriving_count;
@@ -194,6 +195,10 @@ static void stream_ready(void *owner, const struct tls_identity *peer)
 
 	(void)peer;
 	stream_settle(client->stream);
+	if (client->remote->asks_for_certificate && !stream_chain(client->stream)) {
+		hang_up(client); /* TLS has seen to it, but one without a certificate would have no limit */
+		return;
+	}
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0, ends)) {
 		hang_up(client);
 		return;
@@ -209,7 +214,7 @@ static void stream_ready(void *owner, const struct tls_identity *peer)
 		return;
 	}
 	uv_read_start((uv_stream_t *)&client->pipe, lend_buffer, pipe_read);
-	api_caller_of_certificate(stream_certificate(client->stream), &client->address, &caller);
+	api_caller_of_certificate(stream_chain(client->stream), &client->address, &caller);
 	events.came(events.context, ends[1], &caller);
 }
 
@@ -260,11 +265,13 @@ int api_remote_open(uv_loop_t *loop, const struct api_tcp *tcp,
 		return error_set(problem, -ENOMEM, "no memory to listen");
 	remote->home = (struct stream_home){.loop = loop, .patient = true};
 	remote->events = *events;
+	remote->asks_for_certificate = tcp->ca;
 	err = tls_context_new_service(&pem, &remote->tls, &error);
 	if (err) {
 		free(remote);
 		return error_set(problem, err, "%.256s: %.200s", tcp->address, error.text);
 	}
+	tls_context_allow_critical(remote->tls, API_LIMIT_EXTENSION);
 	err = handshake_queue_open(loop, &remote->home.handshake_queue);
 	if (!err)
 		err = listener_open(loop, (const struct sockaddr *)&address.sockaddr, somebody_came,

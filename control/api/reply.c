@@ -34,6 +34,11 @@ struct MHD_Response *api_reply_add_headers(struct MHD_Response *response, const 
 	return response;
 }
 
+static bool awaits_redaction(const struct api_request *request, unsigned status)
+{
+	return request->grant && request->grant->redact && !request->is_redacted && status < 400;
+}
+
 void api_reply_with(struct api_request *request, unsigned status, struct MHD_Response *response)
 {
 	assert(!request->answered);
@@ -43,6 +48,10 @@ void api_reply_with(struct api_request *request, unsigned status, struct MHD_Res
 		if (response)
 			MHD_destroy_response(response);
 		return;
+	}
+	if (response && awaits_redaction(request, status)) { /* its handler went around api_reply_json */
+		MHD_destroy_response(response);
+		response = NULL;
 	}
 	for (const char *const *header = request->headers; response && header && *header;
 	     header += 2) {
@@ -98,6 +107,13 @@ void api_reply_json(struct api_request *request, unsigned status, json_t *json)
 	char *text, *line;
 	size_t size;
 
+	if (json && awaits_redaction(request, status)) {
+		json_t *whole = json;
+
+		json = request->grant->redact(whole);
+		json_decref(whole);
+		request->is_redacted = true;
+	}
 	if (api_request_drops_fields(request))
 		api_fields_fit(request->route->pattern, request->path.version.minor, json);
 	text = json ? json_dumps(json, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;

@@ -181,6 +181,8 @@ static void handle(struct api_request *request)
 
 static void dispatch(struct api_request *request)
 {
+	if (!api_gate_admits_body(request))
+		return;
 	request->owed = true;
 	if (!api_json_body_start(request, handle))
 		handle(request);
@@ -253,6 +255,8 @@ static bool find_handler(struct api_request *request, const char *method)
 		rc = api_query_parse(question, &request->query, &error);
 	if (rc == 0 && !copy_params(request))
 		rc = error_set(&error, -ENOMEM, "out of memory");
+	if (rc == 0 && !api_gate_admits_head(request))
+		return false;
 	if (rc == 0 && (request->route->flags & API_ROUTE_JSON) && (type || has_body(request)) &&
 	    !is_json(type ? type : ""))
 		rc = error_set(&error, -EINVAL,
@@ -290,6 +294,21 @@ static bool needs_head_alone(const struct api_request *request)
 	return request->route && (is_upload(request) || !request->route->handler);
 }
 
+static size_t body_bytes_max(const struct api_request *request)
+{
+	return request->grant ? API_LIMITED_BODY_BYTES_MAX : request->server->config.body_bytes_max;
+}
+
+static void refuse_large_body(struct api_request *request)
+{
+	const size_t max = body_bytes_max(request);
+
+	if (max % (1 << 20))
+		api_reply_error(request, 413, "http: request body too large: the limit is %zu bytes", max);
+	else
+		api_reply_error(request, 413, "http: request body too large: the limit is %zu MiB", max >> 20);
+}
+
 static enum MHD_Result begin(struct api_request *request, const char *method)
 {
 	const char *length = header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
@@ -297,10 +316,9 @@ static enum MHD_Result begin(struct api_request *request, const char *method)
 
 	request->phase = REQUEST_BODY;
 	set_clients_turn(request->connection, !needs_head_alone(request));
-	if (!needs_head_alone(request) && length &&
-	    strtoull(length, NULL, 10) > request->server->config.body_bytes_max) {
+	if (!needs_head_alone(request) && length && strtoull(length, NULL, 10) > body_bytes_max(request)) {
 		if (!request->answered)
-			api_reply_error(request, 413, "http: request body too large");
+			refuse_large_body(request);
 		return queue(request); /* before its body: MHD will close the connection */
 	}
 	if (found && needs_head_alone(request))
@@ -330,7 +348,7 @@ static bool append_body(struct api_request *request, const char *data, size_t si
 
 static enum MHD_Result take_body(struct api_request *request, const char *data, size_t *size)
 {
-	const size_t count = *size, max = request->server->config.body_bytes_max;
+	const size_t count = *size, max = body_bytes_max(request);
 
 	if (request->suspended)
 		return MHD_YES; /* MHD gives chunk after chunk of what it has read; this one stays
@@ -345,13 +363,13 @@ static enum MHD_Result take_body(struct api_request *request, const char *data, 
 		free(request->body);
 		request->body = NULL;
 		request->body_size = request->body_room = 0;
-		api_reply_error(request, 413, "http: request body too large");
+		refuse_large_body(request);
 	}
 	if (request->answered) {
 		/* MHD takes an answer only before a body or after it. */
-		const size_t passed_over_max = request->route && !request->route->handler
-						   ? API_UNWANTED_BYTES_MAX
-						   : API_PASSED_OVER_BYTES_MAX;
+		const bool is_unwanted = request->route && (!request->route->handler || request->status == 403);
+		const size_t passed_over_max = is_unwanted ? API_UNWANTED_BYTES_MAX : API_PASSED_OVER_BYTES_MAX;
+
 		request->passed_over += count;
 		return request->passed_over > passed_over_max ? MHD_NO : MHD_YES;
 	}

@@ -189,6 +189,11 @@ const X509 *stream_certificate(const struct stream *stream)
 	return tls_session_certificate(stream->tls);
 }
 
+const STACK_OF(X509) * stream_chain(const struct stream *stream)
+{
+	return tls_session_chain(stream->tls);
+}
+
 int stream_peer_address(const struct stream *stream, struct sockaddr_storage *address)
 {
 	int size = sizeof(*address);

@@ -55,6 +55,7 @@ bool stream_busy(const struct stream *stream);
 void stream_pause(struct stream *stream, bool paused);
 /* After ready. */
 const X509 *stream_certificate(const struct stream *stream); /* as tls_session_certificate */
+const STACK_OF(X509) * stream_chain(const struct stream *stream); /* as tls_session_chain */
 int stream_peer_address(const struct stream *stream, struct sockaddr_storage *address);
 /* NULL is fine. Frees it. */
 void stream_close(struct stream *stream);

@@ -13,6 +13,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 enum {
 	MEMBER_DIGITS = 16,
@@ -263,6 +264,38 @@ int tls_context_new_service(const struct tls_pem *pem, struct tls_context **out,
 	return 0;
 }
 
+static bool has_other_critical(const X509 *certificate, int nid)
+{
+	for (int i = 0; i < X509_get_ext_count(certificate); i++) {
+		X509_EXTENSION *extension = X509_get_ext(certificate, i);
+
+		if (!X509_EXTENSION_get_critical(extension) || X509_supported_extension(extension))
+			continue;
+		if (OBJ_obj2nid(X509_EXTENSION_get_object(extension)) != nid)
+			return true;
+	}
+	return false;
+}
+
+static int verify_but_critical(int is_good, X509_STORE_CTX *store)
+{
+	const SSL *ssl = X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx());
+	const int nid = (int)(intptr_t)SSL_CTX_get_app_data(SSL_get_SSL_CTX(ssl));
+
+	if (is_good || X509_STORE_CTX_get_error(store) != X509_V_ERR_UNHANDLED_CRITICAL_EXTENSION)
+		return is_good;
+	if (X509_STORE_CTX_get_error_depth(store) != 0 || has_other_critical(X509_STORE_CTX_get_current_cert(store), nid))
+		return 0;
+	X509_STORE_CTX_set_error(store, X509_V_OK);
+	return 1;
+}
+
+void tls_context_allow_critical(struct tls_context *context, int nid)
+{
+	SSL_CTX_set_app_data(context->ssl, (void *)(intptr_t)nid); /* by value, because sessions outlive their context */
+	SSL_CTX_set_verify(context->ssl, SSL_CTX_get_verify_mode(context->ssl), verify_but_critical);
+}
+
 void tls_context_free(struct tls_context *context)
 {
 	if (!context)
@@ -441,6 +474,11 @@ const X509 *tls_session_certificate(const struct tls_session *session)
 	return SSL_get_verify_result(session->ssl) == X509_V_OK
 		   ? SSL_get0_peer_certificate(session->ssl)
 		   : NULL;
+}
+
+const STACK_OF(X509) * tls_session_chain(const struct tls_session *session)
+{
+	return tls_session_certificate(session) ? SSL_get0_verified_chain(session->ssl) : NULL;
 }
 
 int tls_session_peer(const struct tls_session *session, struct tls_identity *identity)

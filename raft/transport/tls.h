@@ -53,6 +53,8 @@ int tls_context_new_open(const struct tls_pem *pem, struct tls_context **out,
  */
 int tls_context_new_service(const struct tls_pem *pem, struct tls_context **out,
 			    struct raft_error *error);
+/* Lets a peer's own certificate have this extension marked critical. The owner has to act on it. Before any session. */
+void tls_context_allow_critical(struct tls_context *context, int nid);
 void tls_context_free(struct tls_context *context);
 const struct tls_identity *tls_context_identity(const struct tls_context *context);
 
@@ -83,6 +85,8 @@ void tls_session_shrink(struct tls_session *session);
 int tls_session_peer(const struct tls_session *session, struct tls_identity *identity);
 /* The same certificate, the session's own; NULL: it has shown none, or none that is trusted. */
 const X509 *tls_session_certificate(const struct tls_session *session);
+/* That certificate, and then its CAs. NULL as above. */
+const STACK_OF(X509) * tls_session_chain(const struct tls_session *session);
 /* Why the last call failed. */
 const char *tls_session_error(const struct tls_session *session);
 #endif

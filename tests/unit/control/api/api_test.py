@@ -185,9 +185,10 @@ class RequestTest(ApiTest):
         toy = self.start(body=1000)
         self.assertEqual(toy.json("/toy/echo/x", "-d", "y" * 1000)[1]["Body"], 1000)
         large = self.file(b"y" * 1001)
-        self.assertError(toy.curl("/toy/echo/x", "-d", f"@{large}"), 413, "http: request body too large")
+        too_large = "http: request body too large: the limit is 1000 bytes"
+        self.assertError(toy.curl("/toy/echo/x", "-d", f"@{large}"), 413, too_large)
         self.assertError(toy.curl("/toy/echo/x", "-d", f"@{large}", "-H", "Transfer-Encoding: chunked"),
-                         413, "http: request body too large")
+                         413, too_large)
         self.assertEqual(toy.json("/toy/echo/x", "-d", "y" * 999, "-H", "Transfer-Encoding: chunked")[1]
                          ["Body"], 999)
 

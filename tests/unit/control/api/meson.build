@@ -9,3 +9,4 @@ if cmocka_dep.found()
 endif
 test('api', find_program('python3'), args: [files('api_test.py'), api_toy],
   env: sanitize ? ['FL_SANITIZED=1'] : [], timeout: 300)
+test('api_tls', find_program('python3'), args: [files('tls_test.py'), api_toy, fairlead], timeout: 300)

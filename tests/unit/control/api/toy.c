@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 /*
  * An Engine API with toys behind it, for api_test.py: toy SOCKET [timeout_s [connections [body]]].
+ * SOCKET may be tcp://HOST:PORT, with the texts for TLS in TOY_CA, TOY_CERTIFICATE and TOY_KEY.
  * Ends on SIGTERM; GET /toy/counters says what is held.
  */
 #include <errno.h>
@@ -132,6 +133,13 @@ static void handle_nodes(struct api_request *request, void *context)
 		api_reply_json(request, 200, json_array());
 	else
 		api_reply_not_manager(request, toy->state);
+}
+
+/* As text, although a reader may have it only redacted. */
+static void handle_mesh(struct api_request *request, void *context)
+{
+	(void)context;
+	api_reply_bytes(request, 200, "application/json", "[]", strlen("[]"));
 }
 
 static void handle_counters(struct api_request *request, void *context)
@@ -486,6 +494,7 @@ static const struct api_route routes[] = {
     {"POST", "/toy/echo/{id...}", "echo", handle_echo, 0},
     {"POST", "/images/load", "image load", handle_load, API_ROUTE_UPLOAD},
     {"GET", "/nodes", "node ls", handle_nodes, 0},
+    {"GET", "/fairlead/mesh", "export", handle_mesh, 0},
     {"GET", "/events", "events", handle_events, 0},
     {"GET", "/containers/{id}/json", "container inspect", handle_container, 0},
     {"POST", "/containers/{id}/exec", "container exec", handle_exec_create, API_ROUTE_JSON},
@@ -523,8 +532,12 @@ int main(int argc, char **argv)
 	struct toy toy = {.state = API_SWARM_WORKER};
 	const struct api_routes tables[] = {
 	    {.routes = routes, .count = sizeof(routes) / sizeof(routes[0]), .context = &toy}};
+	const char *where = argc > 1 ? argv[1] : "toy.sock";
+	const char *address = strncmp(where, "tcp://", strlen("tcp://")) ? NULL : where + strlen("tcp://");
+	const struct api_tcp tcp = {address, getenv("TOY_CA"), getenv("TOY_CERTIFICATE"), getenv("TOY_KEY")};
 	const struct api_config config = {
-	    .path = argc > 1 ? argv[1] : "toy.sock",
+	    .path = address ? NULL : where,
+	    .tcp = &tcp,
 	    .tables = tables,
 	    .table_count = 1,
 	    .swarm_state = give_state,
