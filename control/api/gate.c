@@ -136,7 +136,10 @@ bool api_gate_admits_head(struct api_request *request)
 		if (!api_rights_cover(rights, service))
 			return refuse_named(request, "the service", service);
 	}
-	admits = strcmp(grant->method, "GET") ? admits_query_of_change(request) : admits_filters(request);
+	if (!strcmp(grant->method, "GET") || !strcmp(grant->method, "HEAD"))
+		admits = admits_filters(request);
+	else
+		admits = admits_query_of_change(request);
 	if (admits)
 		request->grant = grant;
 	return admits;

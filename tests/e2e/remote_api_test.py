@@ -1,50 +1,50 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-The Engine API over TCP, by docker's own command line with certificates.
+The Engine API over TCP, by docker's command line and by fairlead, with certificates.
 
     host1: fairleadd on its unix socket, and on tcp://0.0.0.0:2376 for clients of one CA
 """
 import pathlib
-import subprocess
+import shutil
 import sys
 import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from e2e.limited_certificates import PORT, LimitedCertificates, Secrets  # noqa: E402
 from lab import Lab, image, wait_for  # noqa: E402
+from lab.certificates import CLIENT, EC, SERVER, Authority  # noqa: E402
 from lab.engine import SOCKET  # noqa: E402
 from lab.tools import BUILD  # noqa: E402
 
-PORT = 2376
-SUBJECTS = {"server": "serverAuth", "client": "clientAuth"}
+
+def make_authority(folder, key=EC):
+    """A CA with certificates for a server and a client."""
+    ca = Authority(folder, key)
+    for name, use in (("server", SERVER), ("client", CLIENT)):
+        ca.issue(name, use, "subjectAltName=IP:127.0.0.1")
+    return ca
 
 
-def authority(folder, key="EC -pkeyopt ec_paramgen_curve:P-256"):
-    """A CA, and certificates of it for a server and a client, as docker's manual makes them."""
-    folder.mkdir()
-
-    def openssl(*words):
-        subprocess.run(["openssl", *words], cwd=folder, check=True, capture_output=True)
-    make_key = ["-newkey", *key.split(), "-nodes"]
-    openssl("req", "-x509", *make_key, "-keyout", "ca.key", "-out", "ca.pem", "-days", "2", "-subj", f"/CN={folder.name}")
-    for name, use in SUBJECTS.items():
-        (folder / "ext").write_text(f"extendedKeyUsage={use}\nsubjectAltName=IP:127.0.0.1\n")
-        openssl("req", *make_key, "-keyout", f"{name}.key", "-out", "csr", "-subj", f"/CN={name}")
-        openssl("x509", "-req", "-in", "csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-CAcreateserial", "-days", "2",
-                "-extfile", "ext", "-out", f"{name}.pem")
-    return folder
+def authority(folder):
+    return make_authority(folder).folder
 
 
-class RemoteApi(unittest.TestCase):
+class RemoteApi(LimitedCertificates, unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.lab = cls.enterClassContext(Lab(hosts=1, clients=0))
         cls.host = cls.lab.host(1)
-        cls.pki = authority(cls.lab.dir / "good", "rsa:2048")
+        cls.ca = make_authority(cls.lab.dir / "good", "rsa:2048")
+        cls.pki = cls.ca.folder
         cls.other = authority(cls.lab.dir / "other")
-        cls.host.engine.start("--host", f"unix://{SOCKET}", "--host", f"tcp://0.0.0.0:{PORT}", "--tlsverify",
-                              "--tlscacert", cls.pki / "ca.pem", "--tlscert", cls.pki / "server.pem",
-                              "--tlskey", cls.pki / "server.key")
+        cls.planted = Secrets()
+        commands = cls.lab.dir / "commands"
+        commands.mkdir()
+        shutil.copy(shutil.which("true"), commands)
+        cls.host.engine.environment = {"HTTP_PROXY": f"http://me:{cls.planted['proxy']}@127.0.0.1:9"}
+        cls.host.engine.start("--host", f"unix://{SOCKET}", "--host", f"tcp://0.0.0.0:{PORT}", *cls.ca.options("server"),
+                              "--check-commands", commands)
         archive = image.busybox(cls.lab.dir / "web.tar", Cmd=["httpd", "-f", "-p", "80"])
         cls.loaded = cls.docker("load", "-i", archive)
         cls.docker("swarm", "init", "--advertise-addr", cls.host.ip)
@@ -66,6 +66,13 @@ class RemoteApi(unittest.TestCase):
         self.assertIn("Loaded image: web:1", self.loaded)
         self.assertIn("API version:", self.docker("version"))
         self.assertIn("web:1", self.docker("ps"))
+
+    def test_fairlead_sends_and_follows_streams(self):
+        self.assertIn("Loaded image: web:1", self.host.fairlead(*self.words(), "load", "-i", self.lab.dir / "web.tar"))
+        command = [BUILD / "agent/cli/fairlead", *self.words(), "service", "logs", "--follow", "web"]
+        with self.host.popen(command, stdout=-1, text=True) as logs:
+            self.assertRegex(logs.stdout.readline(), r"^web\.1\.\w+@host1 +\| first$")  # it asks for names meanwhile
+            logs.kill()
 
     def test_exec(self):
         self.assertEqual(self.docker("exec", self.container, "sh", "-c", "echo out; echo err >&2"), "out\nerr")
