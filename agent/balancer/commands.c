@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <string.h>
 
+#include "agent/balancer/status.h"
 #include "agent/show/local_view.h"
 #include "agent/static/control.h"
 #include "agent/static/difference.h"
@@ -262,4 +263,4 @@ static const struct command commands[] = {
     {0},
 };
 
-const struct command *const balancer_lists[] = {commands, local_view_commands, NULL};
+const struct command *const balancer_lists[] = {status_commands, commands, local_view_commands, NULL};

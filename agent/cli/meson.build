@@ -2,7 +2,7 @@
 cli_lib = static_library('cli',
   'api.c', 'apply.c', 'balancer.c', 'cli.c', 'container.c', 'container_change.c', 'endpoint.c', 'env_file.c', 'fields.c',
   'help.c', 'history.c', 'image.c', 'import.c', 'info.c', 'inspect.c', 'inspect_any.c', 'listing.c', 'logs.c', 'network.c', 'node.c',
-  'prune.c', 'resolve.c', 'route.c', 'secret.c', 'spec.c', 'system.c',
+  'prune.c', 'resolve.c', 'route.c', 'secret.c', 'spec.c', 'status.c', 'system.c',
   'tasks.c', 'tls.c', 'volume.c', 'output/frames.c', 'output/human.c', 'output/json_lines.c', 'output/progress.c',
   'output/table.c',
   'service/balancing.c', 'service/converge.c', 'service/converge_tasks.c', 'service/flags.c', 'service/image.c', 'service/kinds.c', 'service/pretty.c',

@@ -34,12 +34,14 @@
 #include "agent/autoscale/loads.h"
 #include "agent/director/director.h"
 #include "agent/engine/balancer/balancer.h"
+#include "agent/engine/status/status.h"
+#include "agent/status/meter.h"
 #include "agent/engine/node/node.h"
 #include "dataplane/library/run_file.h"
 #include "dataplane/addresses.h"
 #include "dataplane/version.h"
 
-enum { DPDK_ARGUMENTS_MAX = 32, TABLES = HANDLERS_TABLES + LOCAL_TABLES + 1, SIGNALS = 3, END_MS_MAX = 5000 };
+enum { DPDK_ARGUMENTS_MAX = 32, TABLES = HANDLERS_TABLES + LOCAL_TABLES + 2, SIGNALS = 3, END_MS_MAX = 5000 };
 
 /* A --host at tcp://. */
 struct tcp_host {
@@ -54,6 +56,8 @@ struct program {
 	struct node *node;
 	struct local *local;
 	struct balancer_api balancer_api;
+	struct status_api status_api;
+	struct meter *meter;
 	struct autoscaler autoscaler;
 	struct load_meter load_meter;
 	struct api_server *servers[SETTINGS_LIST_MAX + 1]; /* ends with NULL */
@@ -129,6 +133,8 @@ static void begin_end(void *context)
 	listeners_close(&program->listeners);
 	autoscaler_stop(&program->autoscaler);
 	load_meter_stop(&program->load_meter);
+	status_api_stop(&program->status_api);
+	meter_stop(steal_ptr(&program->meter));
 	if (program->has_docker_socket)
 		docker_socket_close(&program->docker_socket, served, program);
 	monitoring_close(&program->monitoring, served, program);
@@ -289,6 +295,12 @@ static int open_surveys(struct program *program, struct error *error)
 						  .run_dir = s->run_dir,
 						  .answer = node_survey,
 						  .context = &program->node};
+	status_api_init(&program->status_api, &(struct status_api_setup){.engine = &program->node->engine,
+									 .pin_dir = s->pin_dir,
+									 .run_dir = s->run_dir,
+									 .send = node_survey,
+									 .context = &program->node});
+	program->node->status_api = &program->status_api;
 	program->node->balancer_api = &program->balancer_api;
 	program->node->autoscaler = &program->autoscaler;
 	program->node->load_meter = &program->load_meter;
@@ -406,7 +418,8 @@ static int open_api(struct program *program, struct error *error)
 
 	handlers_tables(&program->node->engine, program->tables);
 	local_tables(program->local, program->tables + HANDLERS_TABLES);
-	program->tables[TABLES - 1] = balancer_api_routes(&program->balancer_api);
+	program->tables[TABLES - 2] = balancer_api_routes(&program->balancer_api);
+	program->tables[TABLES - 1] = status_api_routes(&program->status_api);
 	if (!hosts[0]) {
 		if (asprintf(&usual, "unix://%s/fairlead.sock", program->settings.run_dir) < 0)
 			return -ENOMEM;
@@ -429,6 +442,10 @@ static int open_api(struct program *program, struct error *error)
 
 static int open_monitoring(struct program *program, struct error *error)
 {
+	const int rc = meter_start(program->settings.pin_dir, program->settings.run_dir, &program->meter);
+
+	if (rc)
+		return error_set(error, rc, "cannot start the thread that measures traffic: %s", strerror(-rc));
 	program->server_count++;
 	return monitoring_open(&program->monitoring, program->node, &program->listeners, error);
 }

@@ -7,7 +7,7 @@ fairleadd = executable('fairleadd',
   '../autoscale/autoscaler.c', '../autoscale/loads.c',
   dependencies: [membership_dep, joining_dep, attachments_dep, dispatcher_dep, session_dep, cluster_api_dep, node_api_dep, page_dep,
     daemon_metrics_dep,
-    balancer_api_dep, node_director_dep, worker_dep, static_mode_dep,
+    balancer_api_dep, status_api_dep, node_director_dep, worker_dep, static_mode_dep,
                  jemalloc_dep],
   install: true, install_dir: get_option('sbindir'))
 configure_file(input: 'fairleadd.service.in', output: 'fairleadd.service',

@@ -26,6 +26,7 @@ static int start_page(const struct node *node, char **token, struct page **out, 
 				       .run_dir = s->run_dir,
 				       .engine = &node->engine,
 				       .worker = node->worker,
+				       .status_api = node->status_api,
 				       .said = said};
 	struct error problem = {0};
 	bool is_loopback = false;

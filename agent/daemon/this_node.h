@@ -68,6 +68,7 @@ struct node {
 	struct load_meter *load_meter;
 	struct director *director; /* the worker's mesh closes it */
 	struct balancer_api *balancer_api;
+	struct status_api *status_api;
 	struct session *session;
 	uint64_t mesh_in_force; /* its version in the data plane */
 	bool mesh_failed;

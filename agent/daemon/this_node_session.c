@@ -13,6 +13,7 @@
 #include "agent/daemon/this_node.h"
 #include "agent/director/director.h"
 #include "agent/engine/balancer/balancer.h"
+#include "agent/engine/status/status.h"
 
 /* -- what is said of the node ------------------------------------------------------------------ */
 
@@ -360,6 +361,8 @@ static void surveyed(void *context, const Fl__Survey *survey)
 {
 	const struct node *node = context;
 
+	if (status_api_take(node->status_api, survey))
+		return;
 	if (survey->answer) {
 		balancer_api_take(node->balancer_api, survey);
 		autoscaler_take(node->autoscaler, survey);

@@ -2,6 +2,7 @@
 /* What this node answers to a manager's survey. README.md has the format. */
 #include "agent/director/internal.h"
 #include "agent/mesh/server_list.h"
+#include "agent/status/roster.h"
 #include "agent/supervisor/targets.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
@@ -14,7 +15,6 @@
 #include "dataplane/library/fit.h"
 #include "dataplane/library/position.h"
 #include "lbtables/array.h"
-#include "lbtables/mesh/lb_backend.h"
 
 enum { WAITING_MAX = 1024 };
 
@@ -233,25 +233,18 @@ static json_t *list_holders(const struct director *d)
 	return holders;
 }
 
+static void note_silent(void *silent, uint32_t vtep_be, bool is_silent)
+{
+	if (is_silent)
+		json_object_set_new(silent, vtep_text(vtep_be).text, json_true());
+}
+
 /* The nodes whose data planes do not answer this one's probes. NULL: it cannot tell. */
 static json_t *list_silent(struct dp_view *view)
 {
-	const struct lb_tables *tables = dp_view_tables(view);
-	struct lb_roster roster;
-	json_t *silent;
-	uint32_t end;
+	AUTO_JSON json_t *silent = json_object();
 
-	if (dp_view_reach(view, LB_PART_BACKENDS, 1))
-		return NULL;
-	memcpy(&roster, &(uint64_t){lb_read_once(&tables->backends[0].word[0])}, sizeof(roster));
-	end = roster.first + 1 + roster.count;
-	if (!roster.first || end > tables->backend_count || dp_view_reach(view, LB_PART_BACKENDS, end))
-		return NULL;
-	silent = json_object();
-	for (const union lb_backend *entry = tables->backends + roster.first + 1; entry < tables->backends + end; entry++)
-		if (((const struct lb_roster_node *)entry)->flags & LB_NODE_SILENT)
-			json_object_set_new(silent, vtep_text(lb_backend_vtep(entry)).text, json_true());
-	return silent;
+	return roster_visit(view, note_silent, silent) ? steal_ptr(&silent) : NULL;
 }
 
 /* The manager must know whether a node that gives no answer serves clients. */

@@ -12,12 +12,13 @@
 #include "agent/page/assets.h"
 #include "agent/page/guard.h"
 #include "agent/page/state.h"
+#include "agent/page/status.h"
 #include "agent/page/traffic.h"
 
 enum {
 	BATCH_BYTES = 32 << 10,
 	CONNECTIONS_MAX = 2 * PAGE_READERS_MAX, /* the others fetch the page */
-	TOPICS = 2,
+	TOPICS = 3,
 	HANDLES = 2,
 };
 
@@ -41,6 +42,7 @@ struct page {
 	bool complete; /* a round of it has ended: there is something to say */
 	struct traffic traffic;
 	uint64_t traffic_due;
+	struct page_status status;
 	uv_timer_t timer; /* while there are readers */
 	uv_idle_t turn;   /* while a round goes on */
 	unsigned int closing_parts;
@@ -49,7 +51,7 @@ struct page {
 	char batch[BATCH_BYTES];
 };
 
-static const char *const topics[TOPICS] = {"state", "traffic"};
+static const char *const topics[TOPICS] = {"state", "traffic", "status"};
 
 /* -- readers ----------------------------------------------------------------------------------- */
 
@@ -161,6 +163,7 @@ static void on_timer(uv_timer_t *timer)
 		page->traffic_due = now + PAGE_TRAFFIC_MS;
 		traffic_look(&page->traffic);
 	}
+	page_status_look(&page->status);
 	if (page_state_look(&page->state))
 		uv_idle_start(&page->turn, on_turn);
 	else
@@ -236,6 +239,11 @@ static void get_js(struct api_request *request, void *context)
 	reply_asset(request, context, "text/javascript; charset=utf-8", page_js);
 }
 
+static void get_status_js(struct api_request *request, void *context)
+{
+	reply_asset(request, context, "text/javascript; charset=utf-8", status_js);
+}
+
 static void get_events(struct api_request *request, void *context)
 {
 	static const struct api_stream_events events = {.on_drain = on_drain, .on_gone = on_gone};
@@ -266,10 +274,13 @@ static void get_events(struct api_request *request, void *context)
 	reader->took = uv_now(page->options.loop);
 	reader->next = page->readers;
 	page->readers = reader;
-	if (!page->reader_count++)
-		uv_timer_start(&page->timer, on_timer, 0, PAGE_LOOK_MS);
-	else
+	if (page->reader_count++) {
 		tell(reader);
+		return;
+	}
+	board_clear(page->status.board); /* a look may have ended after the last reader had left */
+	page->status.due_ms = 0;
+	uv_timer_start(&page->timer, on_timer, 0, PAGE_LOOK_MS);
 }
 
 /* -- open and close ---------------------------------------------------------------------------- */
@@ -278,6 +289,7 @@ static const struct api_route routes[] = {
     {"GET", "", "page", get_html, 0}, /* of "/" */
     {"GET", "/page.css", "page", get_css, 0},
     {"GET", "/page.js", "page", get_js, 0},
+    {"GET", "/status.js", "page", get_status_js, 0},
     {"GET", "/events", "page", get_events, 0},
 };
 
@@ -334,6 +346,11 @@ int page_open(const struct page_options *options, struct page **out, struct erro
 					 .board = page->boards[1],
 					 .pin_dir = options->pin_dir,
 					 .run_dir = options->run_dir};
+	page->status = (struct page_status){.loop = options->loop,
+					    .board = page->boards[2],
+					    .api = options->status_api,
+					    .pin_dir = options->pin_dir,
+					    .run_dir = options->run_dir};
 	rc = serve(page, error);
 	if (rc) {
 		page_free(page);
@@ -369,6 +386,11 @@ static void on_traffic_rested(struct traffic *traffic)
 	part_closed((struct page *)((char *)traffic - offsetof(struct page, traffic)));
 }
 
+static void on_status_rested(struct page_status *status)
+{
+	part_closed((struct page *)((char *)status - offsetof(struct page, status)));
+}
+
 static void on_stopped(void *context)
 {
 	part_closed(context);
@@ -378,7 +400,8 @@ void page_close(struct page *page, void (*closed)(void *context), void *context)
 {
 	page->closed = closed;
 	page->closed_context = context;
-	page->closing_parts = HANDLES + 1 + page->traffic.busy;
+	page->closing_parts = HANDLES + 1U + page->traffic.busy + page->status.busy;
+	page->status.rested = on_status_rested;
 	if (page->traffic.busy)
 		page->traffic.rested = on_traffic_rested;
 	api_server_stop(page->server, on_stopped, page); /* readers hear that they are gone */

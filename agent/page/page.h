@@ -25,6 +25,7 @@ struct page_options {
 	const char *pin_dir, *run_dir; /* as dp_view_open has them */
 	const struct engine *engine; /* NULL, and no worker: static mode, whose reads block the loop */
 	const struct worker *worker;
+	struct status_api *status_api;                 /* with an engine */
 	void (*said)(void *context, const char *line); /* of readers that were refused */
 	void *context;
 };

@@ -10,7 +10,7 @@ const TROUBLES = 4; // that a service names
 const DENSE = 12; // tasks on a node: with more of them a wall's screen shows them smaller
 
 // What the daemon said last, by key (README.md).
-const known = {state: new Map(), traffic: new Map()};
+const known = {state: new Map(), traffic: new Map(), status: new Map()};
 const history = new Map(); // bytes per second, the newest last, by key of traffic
 let beats = 0; // that history is as old as
 let whole = false, picked = null, problem = "";
@@ -150,64 +150,27 @@ function drawTask(element, task) {
 	spark(element, address);
 }
 
-const SERVER_STAGES = {active: "running", standby: "standby", drain: "draining", removed: "draining"};
-
-function health(server) {
-	if (!server.health || server.health === "pending")
-		return server.health && "waiting for its first check";
-	const since = new Date(server.since), today = since.toDateString() === new Date().toDateString();
-	return `${server.health} since ${today ? since.toLocaleTimeString() : since.toLocaleString()}` +
-		(server.reason ? `: ${server.reason}` : "");
+// Of its connections, as its own report says.
+function survivalText(survival) {
+	if (!survival)
+		return "";
+	return survival.survives ? "its connections would survive its loss" : `its connections would not survive its loss (${survival.reason})`;
 }
 
-function drawServer(element, server) {
-	const key = `server/${server.id}`, rate = known.traffic.get(key), seen = [server, picked, rate, history.has(key) && beats];
-	if (element.seen?.every((one, i) => one === seen[i]))
-		return;
-	element.seen = seen;
-	set(element, "data-stage", server.state === "failed" && server.health === "pending" ? "starting" :
-		(!server.fails && SERVER_STAGES[server.state]) || "failed");
-	set(element, "data-dim", picked && picked !== server.service ? "" : null);
-	fill(element, {
-		name: server.name, state: server.fails && server.state === "active" ? "failing" : server.state,
-		active: `${server.active} open`, why: server.fails?.cause || health(server),
-		facts: `${server.forward}, weight ${server.weight}${server.backup ? ", backup" : ""}`,
-		rate: rate && `↓${size(rate.in)}${rate.out ? ` ↑${size(rate.out)}` : ""}`,
-	});
-	spark(element, key);
-}
-
-// One row of cards for each service. The servers of removed services come last.
-function drawServers(services, servers) {
-	const pools = new Map([...services, {name: "Removed services"}].map(({id, name}) => [id, {id: id ?? "none", name, servers: []}]));
-	for (const server of servers)
-		(pools.get(server.service) || pools.get(undefined)).servers.push(server);
-	$("#servers").hidden = !servers.length;
-	$("#legend [data-stage=standby]").hidden = !servers.some(server => server.backup);
-	sync($("#servers ul"), "#pool", [...pools.values()].filter(pool => pool.servers.length), (element, pool) => {
-		fill(element, {name: pool.name});
-		sync($(".tasks", element), "#server", pool.servers, drawServer);
-	});
-}
-
-// The addresses that a node holds. Routes and conflicts are known only for the page's own node.
-function announces(node, own) {
-	return [...known.traffic.values()].filter(one => one.address).flatMap(one => [
-		one.holder && one.holder === node.address && `holds ${one.address}`,
-		own && one.state === "exported" && `exports ${one.address}`,
-		own && one.conflict && `${one.address} conflicts with ${one.conflict}`,
-	]).filter(Boolean).join(", ");
-}
+const NODE_FAULTS = ["unreachable", "no-daemon", "down"];
 
 function drawNode(element, node) {
 	const way = `link/${node.address}`, link = known.traffic.get(way);
 	const drains = node.availability !== "active";
 	const own = known.state.get("cluster")?.node === node.id;
-	set(element, "data-state", node.state !== "ready" ? "down" : drains ? "drain" : "ready");
+	const {holds = [], rates, survival, state: seen} = node.status ?? {};
+	const state = node.state === "ready" && NODE_FAULTS.includes(seen) ? seen : node.state;
+	set(element, "data-state", state !== "ready" ? "down" : drains ? "drain" : "ready");
 	fill(element, {
 		name: node.name, role: node.leader ? "leader" : node.role, address: node.address,
-		state: node.state !== "ready" ? node.state : drains ? { drain: "draining", pause: "paused" }[node.availability] : "",
-		message: node.message, announces: announces(node, own),
+		state: state !== "ready" ? state : drains ? { drain: "draining", pause: "paused" }[node.availability] : "",
+		message: node.message, announces: holds.length ? `holds ${someNames(holds)}` : "", survival: survivalText(survival),
+		traffic: survival && rates && `${perSecond(rates.connections)} new, ${perSecond(rates.failures)} fail`,
 		weight: node.weight === undefined ? "" : `weight ${node.weight}`,
 		link: own ? "this node" : link || history.has(way) ? `→ ${size(link?.in || 0)}${link?.new ? `, ${link.new} new/s` : ""}` : "",
 	});
@@ -220,8 +183,7 @@ function troublesOf(service, servers, nodes) {
 	return [
 		...service.tasks.map(task => [task.tag ?? taskName(task), ...stage(task, nodes.get(task.node))])
 			.filter(([, colour]) => colour === "failed").map(([name, , word]) => `${name} ${word}`),
-		...servers.filter(server => server.service === service.id && server.fails)
-			.map(server => `${server.name} ${server.fails.ejected ? "ejected" : "failing"}`),
+		...servers.filter(server => server.service === service.name).map(server => `${server.server} ${server.state}`),
 	];
 }
 
@@ -233,17 +195,18 @@ function drawService(element, service) {
 	const stands = state === "paused" || state === "rollback_paused";
 	const button = $("button", element), progress = $("progress", element);
 	const running = tasks.filter(task => task.state === "running").length;
-	const missing = service.servers !== undefined || service.job || going ? 0 : wanted - running;
+	const pool = service.status?.kind === "servers" && service.status;
+	const missing = pool || service.job || going ? 0 : wanted - running;
 	const troubles = [...missing > 0 ? [`${plural(missing, "task")} missing`] : [], ...service.troubles];
-	set(element, "data-trouble", troubles.length ? "" : null);
+	set(element, "data-trouble", troubles.length || (pool && pool.level !== "ok") ? "" : null);
 	fill(element, {
 		name: service.name,
-		count: service.servers !== undefined ? `${service.usable}/${service.servers}` : service.job ? plural(tasks.length, "task") : `${running}/${wanted}`,
+		count: pool ? `${pool.usable}/${pool.total}` : service.job ? plural(tasks.length, "task") : `${running}/${wanted}`,
 		ports: service.ports.map(port => `${port.published}→${port.target}${port.protocol === "tcp" ? "" : "/" + port.protocol}`)
 			.concat({"ipv4,ipv6": "IPv4+6", "ipv6": "IPv6"}[service.families] ?? []).join(" "),
 		options: service.options,
 		scaled: service.scaled ? `scaled from ${service.scaled}` : "",
-		image: lastName(service.image),
+		image: pool && !service.tasks.length ? "" : lastName(service.image),
 		update: going ? `${state === "updating" ? "updating" : "rolling back"}: ${fresh} of ${wanted} new` : stands ? "update paused" : "",
 		troubles: troubles.slice(0, TROUBLES).join(", ") + (troubles.length > TROUBLES ? `, ${troubles.length - TROUBLES} more` : ""),
 		message: service.message || (stands ? service.update.message : ""),
@@ -276,7 +239,7 @@ function notice(cluster, services) {
 	if (cluster.state === "static")
 		return services.length ? [] : ["No service yet.", "Add one to the mesh file, and reload the daemon."];
 	if (!services.length)
-		return ["No service yet.", "Create one: `docker service create --name web --replicas 2 -p 8000:80 nginx`"];
+		return ["No service yet.", "Apply a mesh file: `fairlead apply -f mesh.json`. Or run containers: `docker service create --name web --replicas 2 -p 8000:80 nginx`"];
 	return [];
 }
 
@@ -304,37 +267,45 @@ function draw() {
 	const cluster = known.state.get("cluster") || {managers: []};
 	const tasks = present(of("task"), cluster).sort(bySlot), more = known.state.get("more");
 	const services = of("service").sort(byName), nodes = of("node").sort(byName);
-	const servers = of("server").sort((a, b) => a.position - b.position), isStatic = cluster.state === "static";
+	const status = drawStatus(), isStatic = cluster.state === "static";
+	const faulty = inStatus("server").filter(server => server.faulty && server.forward).sort((a, b) => byAddress(a.server, b.server));
+	const pools = [...status.services.values()].filter(service => service.kind === "servers");
+	const sum = key => pools.reduce((all, pool) => all + pool[key], 0);
+	const usable = pools.length ? [`${sum("usable")} of ${plural(sum("total"), "server")} usable`] : [];
 	const places = new Map(nodes.map(node => [node.id, Object.assign(node, {tasks: []})]));
 	const nowhere = {id: "none", name: "No node yet", state: "ready", availability: "active", tasks: []};
 
 	if (cluster.state === "active/worker" && cluster.node)
 		places.set(cluster.node, {...nowhere, id: cluster.node, name: cluster.name, role: "worker", address: cluster.address,
 			tasks: []});
+	for (const {id, name, address} of isStatic ? [...status.nodes.values()].sort(byName) : [])
+		if (!nodes.some(node => node.name === name))
+			places.set(id, {...nowhere, id, name, address, tasks: []});
+	for (const node of places.values())
+		node.status = status.nodes.get(node.name);
 	for (const task of tasks)
 		(places.get(task.node) || nowhere).tasks.push(task);
 	if (!services.some(service => service.id === picked))
 		picked = null;
 	for (const service of services) {
 		service.tasks = tasks.filter(task => task.service === service.id);
-		service.troubles = troublesOf(service, servers, places);
+		service.troubles = troublesOf(service, faulty, places);
+		service.status = status.services.get(service.name);
 	}
 	drawNotice([...cluster.warning && !problem ? [`${cluster.name}: ${cluster.warning}`] : [], ...notice(cluster, services)]);
 	set($("#notice"), "data-trouble", cluster.warning ? "" : null);
 	$("#services").hidden = !services.length;
 	sync($("#services ul"), "#service", services, drawService);
-	drawServers(services, servers);
 	sync($("#nodes"), "#node", [...places.values()], drawNode);
 	sync($("#waiting"), "#node", nowhere.tasks.length ? [nowhere] : [], drawNode);
 	$("main").hidden = !places.size;
-	$("#legend").hidden = !tasks.length && !servers.length;
+	$("#legend").hidden = !tasks.length && !pools.length;
 	set(document.documentElement, "data-dense", [...places.values()].some(node => node.tasks.length > DENSE) ? "" : null);
-	$("#summary").textContent = isStatic ? [cluster.name, plural(services.length, "service"),
-		...servers.length ? [`${servers.filter(server => server.state === "active").length} of ${plural(servers.length, "server")} active`] : [],
+	$("#summary").textContent = isStatic ? [cluster.name, plural(services.length, "service"), ...usable,
 		...more ? [`${more} more backends are not shown`] : []].join(", ") : nodes.length ? [plural(nodes.length, "node"), plural(services.length, "service"),
-		`${plural(tasks.filter(task => ["running", "failing", "ejected"].includes(stage(task, places.get(task.node))[1])).length, "task")} running`,
+		...usable, ...pools.length && !tasks.length ? [] : [`${plural(tasks.filter(task => ["running", "failing", "ejected"].includes(stage(task, places.get(task.node))[1])).length, "task")} running`],
 		...more ? [`${more} more tasks are not shown`] : []].join(", ") : "";
-	$("#traffic-note").textContent = servers.length && !tasks.length ? `Traffic through ${cluster.name}: ↓ to a server, ↑ from it. ` +
+	$("#traffic-note").textContent = pools.length && !tasks.length ? "Traffic: ↓ to a server, ↑ from it. " +
 		"With dr, ipip and gue, replies bypass the node." : cluster.traffic ? `Traffic as ${cluster.name} counts it: → what it hands on to a node; ` +
 		"↓ to a task, ↑ from it. Of other nodes' tasks it sees what it hands on to them." : "";
 	document.title = cluster.name ? `${cluster.name} - Fairlead` : "Fairlead";
@@ -371,6 +342,8 @@ function take(event) {
 	}
 	if (event.type === "state")
 		whole = said.whole;
+	if (event.type === "status")
+		takeHistory(map.get("history"));
 	hear();
 	redraw();
 }

@@ -6,8 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/mesh/server_list.h"
+#include "agent/mesh/names.h"
 #include "agent/page/state.h"
+#include "dataplane/dataplane.h"
+#include "dataplane/outliers/report.h"
 #include "dataplane/vtep6.h"
 #include "lbtables/mesh/lb_backend.h"
 
@@ -16,7 +18,7 @@ struct round {
 	const char *pin_dir;
 	const struct lb_tables *tables;
 	const struct names *names;
-	struct server_list servers;
+	struct outlier_report outliers;
 	json_t *services; /* by name */
 	size_t cards;
 };
@@ -44,9 +46,8 @@ static json_t *key_of(const struct round *r, const char *service)
 	return json_object_get(json_object_get(r->services, service), "key");
 }
 
-static json_t *new_service(const struct round *r, const char *name, const struct frontend *f)
+static json_t *new_service(const struct round *r, const char *name)
 {
-	const uint32_t pool = server_list_pool_of(r->tables, f);
 	json_t *service =
 	    json_pack("{s:s, s:o, s:[]}", "name", name, "key", number_text(json_object_size(r->services) + 1), "ports");
 	char line[BALANCING_LINE_SIZE];
@@ -54,16 +55,6 @@ static json_t *new_service(const struct round *r, const char *name, const struct
 	balancing_format_line(names_options_of(r->names, name), line);
 	if (*line)
 		json_object_set_new(service, "options", json_string(line));
-	if (pool && r->servers.pools) {
-		const struct server_pool *p = &r->servers.pools[pool];
-
-		json_object_update_new(service,
-				       json_pack("{s:I, s:I, s:s*}", "usable", (json_int_t)p->primaries + p->backups, "servers",
-						 (json_int_t)lb_run_count(r->tables->director.pools[pool].members), "message",
-						 p->primaries ? NULL
-						 : p->backups ? "running on its backup"
-							      : "no server is usable"));
-	}
 	return service;
 }
 
@@ -106,7 +97,7 @@ static void put_services(struct round *r)
 		if (!name)
 			continue;
 		if (!json_object_get(r->services, name))
-			json_object_set_new(r->services, name, new_service(r, name, &f));
+			json_object_set_new(r->services, name, new_service(r, name));
 		add_frontend(json_object_get(r->services, name), &f, frontends_range(r->tables, &f));
 	}
 	json_object_foreach (r->services, name, service)
@@ -117,25 +108,6 @@ static void put_services(struct round *r)
 static json_t *fails(const struct outlier_row *row)
 {
 	return row && row->cause ? json_pack("{s:s, s:b}", "cause", outlier_cause_text(row->cause), "ejected", row->ejected) : NULL;
-}
-
-static void put_servers(struct round *r)
-{
-	for (uint32_t i = 0; i < r->servers.count && r->cards < PAGE_TASKS_MAX; i++) {
-		const struct server_row *row = &r->servers.rows[i];
-		const struct check_health *h = row->check ? &row->check->health : NULL;
-		json_t *server =
-		    json_pack("{s:O*, s:s, s:i, s:s, s:s, s:b, s:i, s:I, s:o*}", "service", key_of(r, row->service), "name",
-			      row->name, "position", (int)row->position, "forward", director_forward_name(row->entry.forward),
-			      "state", row->state, "backup", row->backup, "weight", (int)row->entry.weight, "active",
-			      (json_int_t)row->active, "fails", fails(row->outlier));
-
-		if (h)
-			json_object_update_new(server, json_pack("{s:s, s:s, s:I}", "health", check_state_names[h->state], "reason",
-								 h->reason, "since", (json_int_t)h->since_ms));
-		put(r->board, "server", row->id, server);
-		r->cards++;
-	}
 }
 
 /* A node's key is its VTEP as a number. */
@@ -157,10 +129,10 @@ static void put_tasks(struct round *r)
 			      "name", b->service, "tag", address, "slot", (json_int_t)i + 1, "node", number_text(vtep_be), "state",
 			      strcmp(b->state, "down") == 0 ? "failed" : "running", "desired",
 			      strcmp(b->state, "drain") == 0 ? "shutdown" : "running", "current", true, "since", 0, "addresses",
-			      address, "fails", fails(outlier_report_find(&r->servers.outliers, b->service, b->address, 0))));
+			      address, "fails", fails(outlier_report_find(&r->outliers, b->service, b->address, 0))));
 	}
-	if (count + r->servers.count > r->cards)
-		put(r->board, "more", 0, json_integer((json_int_t)(count + r->servers.count - r->cards)));
+	if (count > r->cards)
+		put(r->board, "more", 0, json_integer((json_int_t)(count - r->cards)));
 }
 
 void page_static_round(struct board *board, const char *pin_dir, const char *run_dir)
@@ -178,11 +150,9 @@ void page_static_round(struct board *board, const char *pin_dir, const char *run
 		r.tables = dp_view_tables(view);
 		vtep_be = r.tables->config->vtep_be;
 		name = names_node_of_vtep(names, vtep_be);
-		dp_view_reach_server_flows(view);
-		if (!dp_view_reach(view, LB_PART_RINGS, r.tables->ring_count) &&
-		    !server_list_read(&r.servers, view, names, run_dir)) {
+		r.outliers = outlier_report_read(run_dir);
+		if (!dp_view_reach(view, LB_PART_RINGS, r.tables->ring_count)) {
 			put_services(&r);
-			put_servers(&r);
 			put_tasks(&r);
 		}
 	}
@@ -192,7 +162,7 @@ void page_static_round(struct board *board, const char *pin_dir, const char *run
 		      "warning", dp_dpdk_down(run_dir, why) ? why : NULL));
 	board_end(board);
 	json_decref(r.services);
-	server_list_free(&r.servers);
+	outlier_report_free(&r.outliers);
 	dp_view_close(view);
 	names_free(names);
 }

@@ -5,9 +5,7 @@
  * The state of a node in static mode, from the pinned tables and the files in the run directory. It blocks.
  *
  *   "cluster"       {"state": "static", "node", "name", ...}
- *   "service/N"     as in a cluster; with servers also "usable" and "servers"
- *   "server/ID"     {"service", "name", "position", "forward", "state", "backup", "weight", "active",
- *                    and with a check "health", "reason", "since"}
+ *   "service/N"     as in a cluster
  *   "node/N", "task/N"   backends in namespaces, and their nodes, as in a cluster
  */
 #include "agent/page/board.h"

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "control/base/cleanup.h"
-#include "dataplane/addresses.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/vtep6.h"
 #include "lbtables/array.h"
@@ -21,7 +20,6 @@
 struct traffic_count {
 	uint32_t address_be;
 	uint32_t vtep_be; /* of its node; 0: this one */
-	uint32_t server;  /* its id; 0: a task */
 	uint64_t in, out, flows;
 };
 
@@ -47,21 +45,6 @@ static void count_tasks(const struct dp_view *view, struct traffic_sample *sampl
 						.in = counters.rx_bytes,
 						.out = counters.tx_bytes,
 						.flows = counters.flows};
-	}
-}
-
-static void count_servers(const struct dp_view *view, struct traffic_sample *sample)
-{
-	const struct lb_server *servers = dp_view_tables(view)->director.servers;
-
-	for (uint32_t id = 1; servers && id < LB_SERVERS_MAX; id++) {
-		struct lb_task_counters counters;
-		struct traffic_count *count;
-
-		if (servers[id].state == LB_SERVER_FREE || dp_view_server(view, id, &counters) || !(count = add(sample)))
-			continue;
-		*count = (struct traffic_count){
-		    .server = id, .in = counters.rx_bytes, .out = counters.tx_bytes, .flows = counters.flows};
 	}
 }
 
@@ -114,8 +97,6 @@ static int compare(const void *a, const void *b)
 {
 	const struct traffic_count *left = a, *right = b;
 
-	if (left->server != right->server)
-		return (left->server > right->server) - (left->server < right->server);
 	return (left->address_be > right->address_be) - (left->address_be < right->address_be);
 }
 
@@ -157,16 +138,14 @@ static void count(uv_work_t *work)
 	traffic->now.time_ns = uv_hrtime();
 	count_tasks(view, &traffic->now);
 	count_services(view, &traffic->now);
-	count_servers(view, &traffic->now);
 	dp_view_close(view);
 	merge(&traffic->now);
-	traffic->addresses = dp_addresses_read(traffic->pin_dir);
 }
 
 /* -- the loop: rates --------------------------------------------------------------------------- */
 
 struct rate {
-	uint32_t vtep_be, server;
+	uint32_t vtep_be;
 	double in, out, flows;
 };
 
@@ -177,10 +156,7 @@ static void put(struct board *board, const char *prefix, struct ip_address addre
 
 	if (rate->in < 1 && rate->out < 1 && rate->flows < 1)
 		return;
-	if (rate->server)
-		snprintf(key, sizeof(key), "server/%u", rate->server);
-	else
-		snprintf(key, sizeof(key), "%s%s", prefix, ip_address_text(address).text);
+	snprintf(key, sizeof(key), "%s%s", prefix, ip_address_text(address).text);
 	snprintf(value, sizeof(value), "{\"in\":%.0f,\"out\":%.0f,\"new\":%.0f}", rate->in,
 		 rate->out, rate->flows);
 	board_write(board, key, 0, 0, value);
@@ -230,7 +206,6 @@ static void put_rates(const struct traffic *traffic)
 		if (old < before->count && compare(&before->counts[old], to) == 0)
 			from = &before->counts[old];
 		rates[i] = (struct rate){.vtep_be = to->vtep_be,
-					 .server = to->server,
 					 .in = per_second(from->in, to->in, seconds),
 					 .out = per_second(from->out, to->out, seconds),
 					 .flows = per_second(from->flows, to->flows, seconds)};
@@ -239,21 +214,6 @@ static void put_rates(const struct traffic *traffic)
 	if (rates)
 		put_links(traffic, rates, now->count);
 	free(rates);
-}
-
-static void put_addresses(struct board *board, const struct dp_addresses *all)
-{
-	for (const struct dp_address *a = all->at; a < all->at + all->count; a++) {
-		const struct ip_address_text address = ip_address_text(a->address);
-		char key[BOARD_KEY_SIZE], holder[INET_ADDRSTRLEN] = "", value[160];
-
-		if (a->holder_be)
-			inet_ntop(AF_INET, &a->holder_be, holder, sizeof(holder));
-		snprintf(key, sizeof(key), "%s/%s", a->method, address.text);
-		snprintf(value, sizeof(value), "{\"address\":\"%s\",\"state\":\"%s\",\"holder\":\"%s\",\"conflict\":\"%s\"}",
-			 address.text, dp_address_state_name(a->state), holder, a->conflict);
-		board_write(board, key, 0, 0, value);
-	}
 }
 
 static void counted(uv_work_t *work, int status)
@@ -265,11 +225,7 @@ static void counted(uv_work_t *work, int status)
 	board_begin(traffic->board);
 	if (traffic->now.time_ns && traffic->before.time_ns)
 		put_rates(traffic);
-	if (traffic->addresses)
-		put_addresses(traffic->board, traffic->addresses);
 	board_end(traffic->board);
-	free(traffic->addresses);
-	traffic->addresses = NULL;
 	free(traffic->before.counts);
 	traffic->before = traffic->now;
 	traffic->now = (struct traffic_sample){0};

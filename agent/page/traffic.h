@@ -6,14 +6,9 @@
  *
  *   "10.0.0.5"         {"in", "out", "new"}   a task, by its address
  *   "link/10.99.0.2"   {"in", "out", "new"}   all that this node led to another, by its address
- *   "server/7"         {"in", "out", "new"}   a server, by its id
  *
  * in, out: bytes, of IP packets; new: connections. Of this node's own tasks that is all they receive
  * and send, of others what this node led to them: out is 0. What rests is not there.
- *
- * The board also has the announced addresses, as `fairlead addresses` shows them:
- *
- *   "arp/10.99.0.200", "route/192.0.2.10"   {"address", "state", "holder", "conflict"}
  *
  * The pinned tables are read in libuv's pool, and are open only for that.
  */
@@ -35,7 +30,6 @@ struct traffic {
 	struct board *board;
 	const char *pin_dir, *run_dir; /* as dp_view_open has them */
 	struct traffic_sample before, now;
-	struct dp_addresses *addresses; /* during a look */
 	bool busy;
 	void (*rested)(struct traffic *traffic); /* NULL, or told once when a look is over */
 };

@@ -16,6 +16,7 @@
 #include "agent/static/control.h"
 #include "agent/static/running.h"
 #include "agent/static/saving.h"
+#include "agent/status/meter.h"
 #include "control/base/notify.h"
 #include "control/base/watchdog.h"
 #include "dataplane/addresses.h"
@@ -28,6 +29,7 @@ struct daemon {
 	bool is_ready;
 	struct saving saving;
 	struct metrics_server *metrics;
+	struct meter *meter;
 	struct binder *binder;
 };
 
@@ -209,10 +211,13 @@ int static_daemon_run(const struct static_options *options, struct binder *binde
 		d.control = control_listen(options->run_dir, &error);
 		if (d.control < 0)
 			static_log("warning: %s; `fairlead drain` and `reload` will not work", error.message);
+		if (meter_start(options->pin_dir, options->run_dir, &d.meter))
+			static_log("warning: cannot start the thread that measures traffic; `fairlead status` will show no rates");
 		saving_save_reload(&d.saving, options);
 		malloc_trim(0);
 		err = run(&d);
 	}
+	meter_stop(d.meter);
 	metrics_server_stop(d.metrics);
 	running_close(&d.running);
 	close(d.signals);

@@ -5,7 +5,7 @@ mesh_file_lib = static_library('mesh_file',
   dependencies: mesh_file_deps)
 mesh_file_dep = declare_dependency(link_with: mesh_file_lib, dependencies: mesh_file_deps)
 static_control_dep = declare_dependency(link_with: static_library('static_control', 'control.c', dependencies: base_dep))
-static_mode_deps = [mesh_file_dep, supervisor_dep, library_dep, metrics_dep, static_control_dep, version_dep]
+static_mode_deps = [mesh_file_dep, supervisor_dep, library_dep, metrics_dep, status_dep, static_control_dep, version_dep]
 static_mode_lib = static_library('static_mode',
   'agent.c', 'daemon.c', 'journal.c', 'mode.c', 'log.c', 'running.c', 'saving.c', 'stage.c', 'uses.c',
   dependencies: static_mode_deps)

@@ -90,7 +90,7 @@ class ServerViewsTest(unittest.TestCase):
             self.lab.client.curl(f"http://{self.node.ip}:{WEB}/whoami")
             return "↑" in browser.text("#servers")
         wait_for(shows_traffic, WAIT_S, "a server has traffic")
-        self.assertEqual(browser.text("#summary"), "host1, 3 services, 3 of 5 servers active")
+        self.assertEqual(browser.text("#summary"), "host1, 3 services, 3 of 5 servers usable")
         self.assertRegex(browser.text(".server[data-stage=failed]"), rf"(?s){self.web2.ip}:81.*down since .*refused")
         self.assertIn("app", browser.text("#nodes .task[data-stage=running]"))
         for width in (1280, 360):

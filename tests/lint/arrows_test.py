@@ -16,9 +16,10 @@ INCLUDE = re.compile(r'^[ \t]*#[ \t]*include[ \t]*(?:"([^"\n]+)"|<([^>\n]+)>)', 
 FLOORS = """
     agent/daemon agent/cli
     agent/page agent/daemon/metrics agent/autoscale agent/balancer
-    agent/engine/image agent/engine/container agent/engine/balancer
+    agent/engine/image agent/engine/container agent/engine/balancer agent/engine/status
     agent/engine/node agent/import agent/director agent/library
     agent/worker agent/static agent/show
+    agent/status
     agent/metrics agent/supervisor
     agent/container agent/mesh
     agent/log agent/checks agent/resolver
