@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* What this node answers to a manager's survey. README.md has the format. */
 #include "agent/director/internal.h"
+#include "agent/director/verdicts.h"
 #include "agent/mesh/server_list.h"
 #include "agent/status/roster.h"
 #include "agent/supervisor/targets.h"
@@ -295,6 +296,8 @@ static void answer(struct director *d, const Fl__Survey *question)
 		try_proposal(d, question, services);
 	if (!question->n_proposal)
 		tell_of_peers(d, all);
+	if (question->n_proposal || question->has_mesh)
+		json_object_set_new(all, "verdicts", director_verdicts(d));
 	if (question->servers_of)
 		list_servers(d, question->servers_of, services);
 	if (d->limits_warning.code)

@@ -344,6 +344,11 @@ int supervised_derive(struct supervisor *s, uint32_t index)
 	return 0;
 }
 
+struct check_verdicts supervisor_verdicts(const struct supervisor *s, uint32_t index)
+{
+	return checks_verdicts_of(s->checks, s->mesh->services[index].name);
+}
+
 json_t *supervisor_problems(const struct supervisor *s, uint32_t index)
 {
 	return s->services[index].problems;

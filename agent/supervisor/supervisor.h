@@ -12,6 +12,7 @@
  *
  * One thread makes all calls. Only the two functions that follow a configuration free what a plan of servers borrows.
  */
+#include "agent/checks/verdicts.h"
 #include "agent/supervisor/overrides.h"
 #include "dataplane/library/host.h"
 
@@ -79,6 +80,8 @@ const struct mesh *supervisor_mesh(const struct supervisor *supervisor);
 uint64_t supervisor_generation(const struct supervisor *supervisor);
 /* Brings the verdicts into one of its services. True: a weight or a state differs from what the last call left. */
 bool supervisor_update(struct supervisor *supervisor, uint32_t index);
+/* Those of its servers' checks. They are borrowed until the next follow or work. */
+struct check_verdicts supervisor_verdicts(const struct supervisor *supervisor, uint32_t index);
 /* An array with the first 32 reasons for which that service lacks servers, or NULL. The supervisor owns it. */
 json_t *supervisor_problems(const struct supervisor *supervisor, uint32_t index);
 
