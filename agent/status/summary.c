@@ -124,6 +124,8 @@ static const char *judge_node(const struct summing *s, const json_t *member)
 		judge_live_node(s, member, &said);
 		if (!json_object_get(member, "report") && !json_text(member, "error"))
 			return "older";
+		if (json_object_get(member, "report") && !reported(member, "rates"))
+			return "no-daemon"; /* the command has read the tables by itself */
 		return json_text(member, "availability") ?: "ready";
 	}
 	if (said.is_set_down && !is_missed && !json_object_get(s->site, "services"))
@@ -214,8 +216,6 @@ static void judge_address(const struct summing *s, json_t *row)
 	json_t *holders = json_object_get(row, "holders");
 	const bool is_by_arp = !strcmp(text_of(row, "announce"), "arp");
 
-	if (!json_array_size(holders) && json_object_get(row, "heard"))
-		json_array_append(holders, json_object_get(row, "heard"));
 	if (!json_array_size(holders) && flag_of(row, "lapsed") && (is_by_arp || s->is_whole))
 		problem_add(s->problems, STATUS_CRITICAL, NULL, "fairlead doctor", "no node %s the address %s",
 			    is_by_arp ? "holds" : "exports", text_of(row, "address"));
@@ -224,7 +224,6 @@ static void judge_address(const struct summing *s, json_t *row)
 					    "several nodes hold the address %s, because they do not hear each other on its link",
 					    text_of(row, "address")),
 				"nodes", holders);
-	json_object_del(row, "heard");
 	json_object_del(row, "lapsed");
 }
 
@@ -240,7 +239,11 @@ static json_t *list_addresses(const struct summing *s)
 		json_array_foreach (reported(member, "addresses"), a, said)
 			merge_address(by_key, member, said);
 	json_object_foreach (by_key, key, row) {
-		judge_address(s, row);
+		json_t *holders = json_object_get(row, "holders");
+
+		if (!json_array_size(holders))
+			json_array_append(holders, json_object_get(row, "heard"));
+		json_object_del(row, "heard");
 		json_array_append(rows, row);
 	}
 	return rows;
@@ -330,7 +333,7 @@ json_t *status_sum_up(json_t *site, enum status_detail detail)
 	AUTO_JSON json_t *members = NULL, *addresses = NULL, *nodes = NULL, *services = NULL, *ordered = NULL;
 	struct summing s = {.site = site, .detail = detail, .reporters = reporters, .problems = problems};
 	enum status_level level = STATUS_OK;
-	json_t *member;
+	json_t *member, *address;
 	size_t i;
 
 	json_array_foreach (json_object_get(site, "members"), i, member)
@@ -340,9 +343,11 @@ json_t *status_sum_up(json_t *site, enum status_detail detail)
 	s.is_whole = json_array_size(reporters) == json_array_size(members);
 	/* Causes come before their effects. */
 	json_array_extend(problems, json_object_get(site, "problems"));
-	merge_problems(&s);
 	addresses = list_addresses(&s);
 	nodes = list_nodes(&s, members, addresses);
+	merge_problems(&s);
+	json_array_foreach (addresses, i, address)
+		judge_address(&s, address);
 	services = summary_services(&s);
 	ordered = order_problems(&s);
 	if (json_array_size(ordered))

@@ -307,18 +307,24 @@ class HealthyTest(Cluster, unittest.TestCase):
 
 
 class ManyServersTest(Cluster, unittest.TestCase):
-    def apply_many(self, count, dead):
-        """One machine has all their addresses, and the last few lead nowhere."""
+    def apply_many(self, services, dead):
+        """Each service has 1,000 servers. One machine has all their addresses, but for the last few."""
         self.one.own("10.64.0.0/16")
         for host in self.lab.hosts:
             host.run(f"ip route replace 10.64.0.0/15 via {self.one.ip}")
-        addresses = [f"10.{64 if i < count - dead else 65}.{i // 250}.{i % 250 + 1}" for i in range(count)]
-        self.apply(backends=[{"address": address} for address in addresses], check={"type": "tcp", "interval": f"{count // 500}s"})
-        self.wait_status(lambda status: self.web(status)["usable"] == count - dead and f"{dead} of {count}" in texts(status),
-                         "all are checked", within=4 * START_S)
+
+        def service(number):
+            addresses = [f"10.{64 if i < 1000 - dead else 65}.{4 * number + i // 250}.{i % 250 + 1}" for i in range(1000)]
+            return self.mesh["services"][0] | {
+                "name": f"web{number or ''}", "ports": [{"published": self.port + number, "target": self.port}],
+                "backends": [{"address": address} for address in addresses], "check": {"type": "tcp", "interval": f"{2 * services}s"}}
+        self.addCleanup(self.node.reload, self.mesh)
+        self.node.reload({"services": [service(number) for number in range(services)]})
+        self.wait_status(lambda status: {row["usable"] for row in status["services"]} == {1000 - dead}
+                         and texts(status).count(f"{dead} of 1000") == services, "all are checked", within=START_S)
 
     def test_page_with_a_thousand(self):
-        self.apply_many(1000, dead=30)
+        self.apply_many(1, dead=30)
         self.traffic(200)
         browser = self.browse()
         self.see(browser, "#servers", "970 of 1000 servers usable", "18 more are not usable")
@@ -330,16 +336,16 @@ class ManyServersTest(Cluster, unittest.TestCase):
         self.keep_picture(browser, "status-1000-narrow")
 
     def test_status_with_ten_thousand(self):
-        self.apply_many(10000, dead=500)
+        self.apply_many(10, dead=50)
         self.traffic(200)
         times = []
         for _ in range(20):
             began = time.monotonic()
             screen = self.ask().stdout
             times.append(time.monotonic() - began)
-            self.assertIn("9500 of 10000", screen)
+            self.assertEqual(screen.count("950 of 1000"), 10, screen)
             self.assertNotIn("does not answer", screen)
-            self.assertLess(len(screen.splitlines()), 40, screen)
+            self.assertLess(len(screen.splitlines()), 50, screen)
         print(f"{screen}\nstatus takes {sorted(times)[10]:.2f} s, at most {max(times):.2f} s", file=sys.stderr)
         if IS_LONG:
             self.assertLess(max(times), ANSWER_S)
