@@ -225,19 +225,32 @@ static json_t *merge_service(const struct summing *s, const char *name)
 	return m.row;
 }
 
-static int compare_services(const void *a, const void *b)
+static int compare_names(const void *a, const void *b)
 {
-	return strverscmp(text_of(*(const json_t *const *)a, "name"), text_of(*(const json_t *const *)b, "name"));
+	return strverscmp(json_string_value(*(const json_t *const *)a), json_string_value(*(const json_t *const *)b));
 }
 
-static void merge_missing(const struct summing *s, json_t *rows, json_t *names)
+static void add_names(json_t *names, json_t *services)
 {
 	const char *name;
-	json_t *value;
+	json_t *service;
 
-	json_object_foreach (names, name, value)
-		if (!json_object_get(rows, name))
-			json_object_set_new(rows, name, merge_service(s, name));
+	json_object_foreach (services, name, service)
+		if (!json_object_get(names, name))
+			json_object_set_new(names, name, json_string(name));
+}
+
+/* Of the stored services and the reported ones, sorted. A new reference. */
+static json_t *list_names(const struct summing *s)
+{
+	AUTO_JSON json_t *names = json_object();
+	const json_t *member;
+	size_t i;
+
+	add_names(names, json_object_get(s->site, "services"));
+	json_array_foreach (s->reporters, i, member)
+		add_names(names, reported(member, "services"));
+	return sorted(names, compare_names);
 }
 
 /* A service has the level of its worst problem. */
@@ -258,13 +271,17 @@ static void set_levels(const struct summing *s, json_t *rows)
 
 json_t *summary_services(const struct summing *s)
 {
-	AUTO_JSON json_t *rows = json_object();
-	const json_t *member;
+	AUTO_JSON json_t *names = list_names(s), *by_name = json_object();
+	json_t *rows = json_array();
+	const json_t *name;
 	size_t i;
 
-	merge_missing(s, rows, json_object_get(s->site, "services"));
-	json_array_foreach (s->reporters, i, member)
-		merge_missing(s, rows, reported(member, "services"));
-	set_levels(s, rows);
-	return sorted(rows, compare_services);
+	json_array_foreach (names, i, name) {
+		json_t *row = merge_service(s, json_string_value(name));
+
+		json_object_set(by_name, json_string_value(name), row);
+		json_array_append_new(rows, row);
+	}
+	set_levels(s, by_name);
+	return rows;
 }
