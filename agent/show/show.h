@@ -17,6 +17,7 @@ struct show {
 	struct names *names;
 	struct server_list servers;
 	bool json;
+	FILE *out;          /* trace: where its lines go */
 	uint64_t limit;     /* flows, packets: at most so many; 0: no limit */
 	const char *filter; /* service's name; NULL: all */
 	const json_t *directors; /* backends: the cluster's rows (directors.h); NULL: it was not asked, or did not tell */

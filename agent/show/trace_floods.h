@@ -6,5 +6,5 @@
 #include "lbtables/lb_types.h"
 
 /* Prints the lines for a packet to this published port, after the decision. */
-void trace_floods_say(struct lb_env *env, const struct trace *t, struct lb_port port);
+void trace_floods_say(const struct show *s, struct lb_env *env, const struct trace *t, struct lb_port port);
 #endif

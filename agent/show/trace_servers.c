@@ -22,9 +22,9 @@ static void say_retries(const struct show *s, uint32_t pool)
 	if (!p->tcp || !sees_replies)
 		return;
 	if (retries)
-		printf("  retries: up to %u, if a server refuses or ignores the SYN\n", retries);
+		fprintf(s->out, "  retries: up to %u, if a server refuses or ignores the SYN\n", retries);
 	else
-		puts("  retries: off");
+		fputs("  retries: off\n", s->out);
 }
 
 void trace_servers_say(const struct show *s, uint32_t pool)
@@ -36,15 +36,15 @@ void trace_servers_say(const struct show *s, uint32_t pool)
 		const struct server_row *row = &s->servers.rows[p->first + i];
 
 		show_server_health(row, health);
-		printf("  server %s: %s, weight %u, %u active connections%s%s\n", row->name, row->state, row->entry.weight,
-		       row->active, *health ? ", " : "", health);
+		fprintf(s->out, "  server %s: %s, weight %u, %u active connections%s%s\n", row->name, row->state, row->entry.weight,
+			row->active, *health ? ", " : "", health);
 	}
 	if (p->count > SERVERS_LISTED_MAX)
-		printf("  and %u more servers: see fairlead backends\n", p->count - SERVERS_LISTED_MAX);
+		fprintf(s->out, "  and %u more servers: see fairlead backends\n", p->count - SERVERS_LISTED_MAX);
 	say_retries(s, pool);
 }
 
-static void say_route(const struct server_row *row)
+static void say_route(const struct show *s, const struct server_row *row)
 {
 	const struct ip_address_text from = ip_address_text(row->source), to = ip_address_text(row->real);
 	const struct lb_server *server = &row->entry;
@@ -54,12 +54,12 @@ static void say_route(const struct server_row *row)
 	if_indextoname(server->ifindex, interface);
 	memcpy(mac, &server->hop, sizeof(mac));
 	if (server->forward == LB_FORWARD_IPIP)
-		printf("  outer: %s -> %s, IPIP\n", from.text, to.text);
+		fprintf(s->out, "  outer: %s -> %s, IPIP\n", from.text, to.text);
 	if (server->forward == LB_FORWARD_GUE)
-		printf("  outer: %s -> %s, GUE on UDP port %u\n", from.text, to.text, ntohs(server->tunnel_port_be));
-	printf("  route: interface %s, next hop %s%s%s, MTU %u\n", interface, ip_address_text(row->gateway).text,
-	       server->hop & LB_HOP_UPLINK ? " at " : "", server->hop & LB_HOP_UPLINK ? show_mac(mac) : "",
-	       server->path_mtu && server->path_mtu < server->mtu ? server->path_mtu : server->mtu);
+		fprintf(s->out, "  outer: %s -> %s, GUE on UDP port %u\n", from.text, to.text, ntohs(server->tunnel_port_be));
+	fprintf(s->out, "  route: interface %s, next hop %s%s%s, MTU %u\n", interface, ip_address_text(row->gateway).text,
+		server->hop & LB_HOP_UPLINK ? " at " : "", server->hop & LB_HOP_UPLINK ? show_mac(mac) : "",
+		server->path_mtu && server->path_mtu < server->mtu ? server->path_mtu : server->mtu);
 }
 
 /* The flow that the live table has for a packet of a client, and the client's binding. */
@@ -85,13 +85,13 @@ static void say_known(const struct show *s, struct lb_env *env, struct lb_frame 
 	lb_direct_key(&d, &p, p.addrs, 0);
 	row = lb_conn_find(env, &d.flow) ? server_list_find(&s->servers, lb_conn_server(d.flow.conn.word)) : NULL;
 	if (row)
-		printf("  flow: %s, at server %s\n", show_server_flow_state(d.flow.conn.word), row->name);
+		fprintf(s->out, "  flow: %s, at server %s\n", show_server_flow_state(d.flow.conn.word), row->name);
 	else
-		puts("  flow: none yet");
+		fputs("  flow: none yet\n", s->out);
 	lb_conn_key_bound(env, p.saddr_be, pool, lb_env_pool(env, pool), &d.flow.conn);
 	row = lb_conn_find(env, &d.flow) ? server_list_find(&s->servers, lb_conn_server(d.flow.conn.word)) : NULL;
 	if (row)
-		printf("  affinity: bound to server %s\n", row->name);
+		fprintf(s->out, "  affinity: bound to server %s\n", row->name);
 }
 
 /* The flow has only names for IPv6 addresses, so they come from the IP header that the decision wrote. */
@@ -104,15 +104,15 @@ static struct ip_endpoint_text end_of(const uint8_t *ip, bool destination, uint3
 	return ip_endpoint_text(address, ntohs((uint16_t)port_be));
 }
 
-static void say_icmp(const struct lb_directed *d, const uint8_t *frame)
+static void say_icmp(const struct show *s, const struct lb_directed *d, const uint8_t *frame)
 {
 	const uint8_t *icmp6 = lb_load16(frame + LB_ETH_TYPE) == LB_ETHERTYPE_IPV6_BE ? frame + LB_ETH_LEN + LB_IP6_LEN : NULL;
 
-	printf("  %stype %u code %u", icmp6 ? "ICMPv6 " : "", icmp6 ? icmp6[0] : d->icmp_type,
-	       icmp6 ? icmp6[LB_ICMP_CODE] : d->icmp_code);
+	fprintf(s->out, "  %stype %u code %u", icmp6 ? "ICMPv6 " : "", icmp6 ? icmp6[0] : d->icmp_type,
+		icmp6 ? icmp6[LB_ICMP_CODE] : d->icmp_code);
 	if (d->icmp_mtu)
-		printf(" (%s, MTU %u)", icmp6 ? "packet too big" : "fragmentation needed", d->icmp_mtu);
-	putchar('\n');
+		fprintf(s->out, " (%s, MTU %u)", icmp6 ? "packet too big" : "fragmentation needed", d->icmp_mtu);
+	fputc('\n', s->out);
 }
 
 void trace_servers_say_flow(const struct show *s, struct dry_run *run)
@@ -128,18 +128,36 @@ void trace_servers_say_flow(const struct show *s, struct dry_run *run)
 	lb_host_enter6(run->env, NULL);
 }
 
+static const char *const actions[] = {
+    [LB_DIRECT_LEAVE] = "pass to the kernel",
+    [LB_DIRECT_DROP] = "drop",
+    [LB_DIRECT_TO_SERVER] = "forward to the server",
+    [LB_DIRECT_TO_CLIENT] = "forward to the client",
+    [LB_DIRECT_TO_NODE] = "deliver to the server on this node",
+    [LB_DIRECT_ICMP] = "answer by ICMP",
+    [LB_DIRECT_RESET] = "reset",
+    [LB_DIRECT_CUT] = "fragment",
+    [LB_DIRECT_RELAY] = "relay to the holder",
+};
+
+/* NULL: the packet is forwarded neither to a server nor from one. */
+static const struct server_row *server_of(const struct show *s, const struct dry_run *run)
+{
+	if (run->direct != LB_DIRECT_TO_SERVER && run->direct != LB_DIRECT_TO_CLIENT && run->direct != LB_DIRECT_TO_NODE)
+		return NULL;
+	return server_list_find(&s->servers, lb_conn_server(run->directed.flow.conn.word));
+}
+
+json_t *trace_servers_verdict_json(const struct show *s, const struct dry_run *run)
+{
+	const struct server_row *row = server_of(s, run);
+	const char *counter = run->direct == LB_DIRECT_LEAVE ? NULL : lb_reason_name(run->directed.reason);
+
+	return json_pack("{ss ss? ss?}", "action", actions[run->direct], "counter", counter, "server", row ? row->name : NULL);
+}
+
 void trace_servers_say_verdict(const struct show *s, const struct dry_run *run)
 {
-	static const char *const actions[] = {
-	    [LB_DIRECT_DROP] = "drop",
-	    [LB_DIRECT_TO_SERVER] = "forward to the server",
-	    [LB_DIRECT_TO_CLIENT] = "forward to the client",
-	    [LB_DIRECT_TO_NODE] = "deliver to the server on this node",
-	    [LB_DIRECT_ICMP] = "answer by ICMP",
-	    [LB_DIRECT_RESET] = "reset",
-	    [LB_DIRECT_CUT] = "fragment",
-	    [LB_DIRECT_RELAY] = "relay to the holder",
-	};
 	const struct lb_host_frame *frame = &run->frame;
 	const struct lb_directed d = run->directed;
 	const struct lb_conn *c = &d.flow.conn;
@@ -148,20 +166,20 @@ void trace_servers_say_verdict(const struct show *s, const struct dry_run *run)
 	const uint8_t *ip;
 
 	if (action == LB_DIRECT_LEAVE) {
-		puts("verdict: pass to the kernel");
+		fputs("verdict: pass to the kernel\n", s->out);
 		return;
 	}
-	printf("verdict: %s (%s: %s)\n", actions[action], lb_reason_name(d.reason), lb_reason_help(d.reason));
+	fprintf(s->out, "verdict: %s (%s: %s)\n", actions[action], lb_reason_name(d.reason), lb_reason_help(d.reason));
 	if (action == LB_DIRECT_ICMP)
-		say_icmp(&d, frame->bytes + frame->head);
-	row = server_list_find(&s->servers, lb_conn_server(c->word));
-	if (!row || (action != LB_DIRECT_TO_SERVER && action != LB_DIRECT_TO_CLIENT && action != LB_DIRECT_TO_NODE))
+		say_icmp(s, &d, frame->bytes + frame->head);
+	row = server_of(s, run);
+	if (!row)
 		return;
 	ip = frame->bytes + frame->head + LB_ETH_LEN + (action == LB_DIRECT_TO_SERVER ? lb_server_headers(&row->entry) : 0);
-	printf("  server %s by %s, as %s -> %s\n", row->name, director_forward_name(row->entry.forward),
-	       end_of(ip, false, c->to_ports).text, end_of(ip, true, c->to_ports >> 16).text);
+	fprintf(s->out, "  server %s by %s, as %s -> %s\n", row->name, director_forward_name(row->entry.forward),
+		end_of(ip, false, c->to_ports).text, end_of(ip, true, c->to_ports >> 16).text);
 	if (action != LB_DIRECT_TO_CLIENT && d.pick.is_retry)
-		puts("  retry: the flow's server has refused or ignored this handshake, so the SYN is scheduled anew");
+		fputs("  retry: the flow's server has refused or ignored this handshake, so the SYN is scheduled anew\n", s->out);
 	if (action == LB_DIRECT_TO_SERVER)
-		say_route(row);
+		say_route(s, row);
 }

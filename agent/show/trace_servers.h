@@ -10,4 +10,6 @@ void trace_servers_say(const struct show *s, uint32_t pool);
 void trace_servers_say_flow(const struct show *s, struct dry_run *run);
 /* After a decision that was the director's. */
 void trace_servers_say_verdict(const struct show *s, const struct dry_run *run);
+/* The same as the keys "action", "counter" and "server". */
+json_t *trace_servers_verdict_json(const struct show *s, const struct dry_run *run);
 #endif

@@ -14,17 +14,41 @@ _fairlead_names() { # group or command
 	esac 2> /dev/null
 }
 
+_fairlead_services() {
+	fairlead services --local 2> /dev/null | awk 'NR > 1 { print $1 }' | grep . || _fairlead_names service
+}
+
+_fairlead_argument() { # of a command of the balancer: its line "Usage:", then all words so far
+	local usage=$1 name given
+	shift
+	name=${usage#*fairlead }
+	name=${name%% \[OPTIONS\]*}
+	given=$(($# - $(wc -w <<< "$name")))
+	[[ $1 == server && $name != server* ]] && given=$((given - 1))
+	if [[ $usage == *SERVICE* && $given == 0 ]]; then
+		_fairlead_services
+	elif [[ $usage == *" SERVER"* && $given == 1 ]]; then
+		fairlead server ls "${*: -1}" 2> /dev/null | awk 'NR > 1 { print $2 }'
+	fi
+}
+
 _fairlead() {
-	local current=${COMP_WORDS[COMP_CWORD]} word words=() help choices
+	local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD - 1]} word words=() help choices is_value=
 	for word in "${COMP_WORDS[@]:1:COMP_CWORD-1}"; do
-		[[ $word == -* ]] || words+=("$word")
+		[[ $word == -* || $is_value ]] || words+=("$word")
+		[[ $word =~ ^(-H|--host|--format|--tls(cacert|cert|key)|--(pin|run)-dir)$ ]] && is_value=yes || is_value=
 	done
-	words=("${words[@]:0:2}")
-	help=$(fairlead "${words[@]}" --help 2> /dev/null)
+	help=$(fairlead "${words[@]:0:2}" --help 2> /dev/null)
 	if [[ $current == -* ]]; then
-		choices=$(grep -oE -- ' --[a-z][a-z0-9-]*' <<< "$help")
+		choices=$(sed -nE 's/^ +(-[a-zA-Z], )?(--[a-z][a-z0-9-]*) .*/\2/p' <<< "$help")
+	elif [[ $previous == --format ]]; then
+		choices="json table"
+	elif [[ $is_value ]]; then
+		choices=
 	elif [[ ${#words[@]} == 0 || $help == *$'\nCommands:'* ]]; then
-		choices=$(sed -nE 's/^  ([a-z]+) .*/\1/p' <<< "$help")
+		choices=$(sed -nE 's/^  ([a-z]+) .*/\1/p' <<< "$help" | sort -u)
+	elif [[ $help == *$'\nExamples:'* ]]; then
+		choices=$(_fairlead_argument "${help%%$'\n'*}" "${words[@]}")
 	else
 		choices=$(_fairlead_names "${words[0]}")
 	fi

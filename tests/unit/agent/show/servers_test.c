@@ -201,6 +201,9 @@ static void a_trace_takes_no_turn(void **state)
 			     "flow: none yet\nverdict: forward to the server (server_request: client's packet: forwarded to a "
 			     "server)\nserver 10.0.0.12:8080 by nat, as 198.51.100.9:5000 -> 10.0.0.12:8080\n"
 			     "route: interface lo, next hop 10.0.0.12, MTU 1500\n");
+	assert_shown(TRACE " --json",
+		     "\"service\": \"shop\",\n\"action\": \"forward to the server\",\n"
+		     "\"counter\": \"server_request\",\n\"server\": \"10.0.0.12:8080\",\n\"explanation\": [\n\"packet: ");
 	assert_shown("usage", "conns 0 ");
 	segment(5000, LB_TCP_SYN, 0);
 	assert_shown(TRACE " --mid-flow", "flow: new, at server 10.0.0.12:8080\n");
