@@ -167,15 +167,19 @@ static int reload(struct cli *cli)
 	return ask(cli, cli->run_dir);
 }
 
-static int read_running(const char *run_dir, json_t **file, struct overrides *overrides, struct error *error)
+static int read_running(const struct cli *cli, json_t **file, struct overrides *overrides, struct error *error)
 {
 	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%s/" DP_APPLIED_FILE, run_dir);
+	snprintf(path, sizeof(path), "%s/" DP_APPLIED_FILE, cli->run_dir);
+	if (is_in_cluster(cli) && access(path, F_OK))
+		return error_set(error, -ENOENT,
+				 "this node has no mesh file of its own; run `fairlead %s` on a manager, without --local",
+				 cli->command->name);
 	if (access(path, F_OK))
 		return error_set(error, -ENOENT,
 				 "no `fairleadd --static` has applied a file here, and no cluster's daemon answers; start one");
-	if (balancer_read_file(path, file, error) || overrides_restore(run_dir, overrides, error))
+	if (balancer_read_file(path, file, error) || overrides_restore(cli->run_dir, overrides, error))
 		return error->code;
 	overrides_export(overrides, *file);
 	return 0;
@@ -187,7 +191,7 @@ static int export(struct cli *cli)
 	AUTO_JSON json_t *file = NULL;
 	struct error error = {0};
 
-	if (read_running(cli->run_dir, &file, &overrides, &error))
+	if (read_running(cli, &file, &overrides, &error))
 		return fail(cli, &error);
 	mesh_print(file, stdout);
 	if (fflush(stdout) || ferror(stdout))
@@ -204,7 +208,7 @@ static int find_difference(const struct cli *cli, json_t **lines, struct error *
 	struct mesh *mesh;
 	struct error node;
 
-	if (read_running(cli->run_dir, &running, &overrides, error) || balancer_read_file(path, &file, error))
+	if (read_running(cli, &running, &overrides, error) || balancer_read_file(path, &file, error))
 		return error->code;
 	if (!cli_true(cli, "dry-run"))
 		return error_set(error, -EINVAL,

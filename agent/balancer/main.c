@@ -15,6 +15,8 @@
 #include "control/base/notify.h"
 #include "dataplane/version.h"
 
+#define PROGRAM "fairlead-balancer"
+
 static const char usage[] = "Usage: fairlead-balancer --static FILE [OPTIONS]\n"
 			    "  or:  fairlead-balancer COMMAND [OPTIONS]\n"
 			    "\n"
@@ -53,39 +55,54 @@ static void become_fairleadd(char **argv)
 	argv[0] = own;
 }
 
-/* Returns the exit status. argv begins after the program's name. */
+static int print_help(const struct command_table *table, FILE *out)
+{
+	fputs(usage, out);
+	help_table(table, out);
+	return out == stdout ? 0 : EXIT_USAGE;
+}
+
+/* The command may stand anywhere among the words. */
+static int help(const struct command_table *table, int argc, char **argv)
+{
+	const struct command *command = command_table_take(table, &argc, argv);
+
+	if (!command)
+		return print_help(table, stdout);
+	help_command(PROGRAM, command, stdout);
+	return 0;
+}
+
+/* Returns the exit status. */
 static int run_command(int argc, char **argv)
 {
 	static struct command_table table;
-	const char *word;
-	int first;
 
 	command_table_make(&table, balancer_lists, NULL);
-	first = command_table_first_word(&table, argc, argv);
-	word = first < argc ? argv[first] : "";
-	if (!argc || !strcmp(argv[0], "--help") || !strcmp(argv[0], "-h") || !strcmp(argv[0], "help")) {
-		fputs(usage, argc ? stdout : stderr);
-		help_table(&table, argc ? stdout : stderr);
-		return argc ? 0 : EXIT_USAGE;
-	}
-	if (argc == 1 && !strcmp(word, "version"))
-		return printf("fairlead-balancer %s\n", build_version) < 0;
-	if (!strcmp(word, "import")) {
-		fputs("fairlead-balancer: the package fairlead has `fairlead import`, which runs on any machine\n", stderr);
+	if (argc < 2)
+		return print_help(&table, stderr);
+	if (!strcmp(argv[1], "help"))
+		return help(&table, argc - 2, argv + 2);
+	if (has_option(argv, "--help") || has_option(argv, "-h"))
+		return help(&table, argc - 1, argv + 1);
+	if (argc == 2 && !strcmp(argv[1], "version"))
+		return printf(PROGRAM " %s\n", build_version) < 0;
+	if (!strcmp(argv[1], "import")) {
+		fputs(PROGRAM ": the package fairlead has `fairlead import`, which runs on any machine\n", stderr);
 		return EXIT_USAGE;
 	}
-	return line_main("fairlead-balancer", &table, argc, argv);
+	if (argc > 2 && !strcmp(argv[1], "server") && (!strcmp(argv[2], "add") || !strcmp(argv[2], "rm"))) {
+		fputs(PROGRAM ": static mode has its servers in its file; edit that and run `" PROGRAM " reload`\n", stderr);
+		return EXIT_USAGE;
+	}
+	return line_main(PROGRAM, &table, argc - 1, argv + 1);
 }
 
 int main(int argc, char **argv)
 {
-	static char help[] = "--help";
-
 	signal(SIGPIPE, SIG_IGN);
-	if (!has_option(argv, "--static"))
-		return run_command(argc - 1, argv + 1);
-	if (has_option(argv, help))
-		return run_command(1, (char *[]){help, NULL});
+	if (!has_option(argv, "--static") || has_option(argv, "--help"))
+		return run_command(argc, argv);
 	if (has_option(argv, "--page-addr"))
 		become_fairleadd(argv);
 	umask(022);

@@ -13,7 +13,6 @@
 #include "agent/command/line.h"
 #include "agent/static/control.h"
 #include "control/base/cleanup.h"
-#include "dataplane/version.h"
 
 #define UNIX_SCHEME "unix://"
 
@@ -59,9 +58,16 @@ static bool is_own(const char *host, const char *own)
 	return path && (is_same_file(path, path_of(own)) || has_own_daemon_behind(path));
 }
 
-static bool names_this_node(const struct cli *cli)
+/* Whether the command's own options outweigh a variable that names a host. */
+static bool names_this_node(const struct cli *cli, enum host_source source, bool is_static)
 {
-	return cli_true(cli, "local") || cli_given(cli, "run-dir") || cli_given(cli, "pin-dir");
+	const bool names_folder = cli_given(cli, "run-dir") || cli_given(cli, "pin-dir");
+
+	if (source == HOST_BY_OPTION || !cli->command->on_node)
+		return false;
+	if (cli_true(cli, "local"))
+		return true;
+	return names_folder && (source == HOST_BY_DOCKER_HOST || is_static || !cli->command->run);
 }
 
 static int refuse_host(const struct cli *cli, enum host_source source)
@@ -133,12 +139,12 @@ int route_run(struct cli *cli, enum host_source source, int read)
 	if (!read)
 		return 0;
 	snprintf(own.host, sizeof(own.host), UNIX_SCHEME "%s/fairlead.sock", cli->run_dir);
-	if (source != HOST_BY_OPTION && cli->command->on_node && names_this_node(cli))
+	place.is_static = control_is_listening(cli->run_dir);
+	if (names_this_node(cli, source, place.is_static))
 		source = HOST_BY_DEFAULT;
 	if (source == HOST_BY_DEFAULT)
 		cli->endpoint = &own;
 	place.is_remote = source >= HOST_BY_FAIRLEAD_HOST && !is_own(cli->endpoint->host, own.host);
-	place.is_static = control_is_listening(cli->run_dir);
 	place.has_daemon = strcmp(cli->endpoint->host, own.host) != 0 || !access(path_of(own.host), F_OK);
 	if (runs_on_node(cli, &place)) {
 		if (place.is_remote && read == LINE_IS_GOOD)

@@ -12,8 +12,8 @@
  *   a host is named, or the socket exists      this node        the API
  *   else                                       this node        this node
  *
- * --run-dir and --pin-dir name this node, so beside them the environment does not count. DOCKER_HOST is often set for
- * Docker's sake, and counts only in the line before the last.
+ * DOCKER_HOST is often set for Docker's sake, and counts only in the line before the last. Scripts name this node by
+ * --run-dir or --pin-dir: those outweigh DOCKER_HOST, and FAIRLEAD_HOST too unless the command would ask this node's cluster.
  */
 #include "agent/cli/cli.h"
 

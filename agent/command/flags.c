@@ -157,13 +157,9 @@ int flags_parse(const struct flag *flags, enum flags_style style, int argc, char
 	return count;
 }
 
-bool flags_take_next_word(const struct flag *flags, const char *word)
+const struct flag *flags_find(const struct flag *flags, const char *word)
 {
-	const struct flag *flag = NULL;
-
-	if (word[1] == '-' && word[2])
-		flag = find_abbreviated(flags, word + 2, strlen(word + 2));
-	else if (word[1] && !word[2])
-		flag = find_letter(flags, word[1]);
-	return flag && flag->kind->type;
+	if (word[1] != '-')
+		return word[1] ? find_letter(flags, word[1]) : NULL;
+	return word[2] ? find_abbreviated(flags, word + 2, strcspn(word + 2, "=")) : NULL;
 }

@@ -56,6 +56,6 @@ enum flags_style {
 /* Moves what are no flags to the front of argv and returns how many there are; sets the values of
  * flags (an object) by their names. Negative: wrong usage, *error says what. */
 int flags_parse(const struct flag *flags, enum flags_style style, int argc, char **argv, json_t *values, struct error *error);
-/* Whether the word is one of these flags, maybe abbreviated, and its value follows. */
-bool flags_take_next_word(const struct flag *flags, const char *word);
+/* The flag that a word such as --name, --na=value or -n names; NULL: none of these. */
+const struct flag *flags_find(const struct flag *flags, const char *word);
 #endif

@@ -143,6 +143,8 @@ int line_without_command(const char *program, const struct command_table *table,
 	for (int i = 0; i < first; i++)
 		if (!strcmp(argv[i], "--version"))
 			return print_version(program);
+	if (first && !command_table_flag(table, argv[0]))
+		return cli_misused(&cli, "unknown flag: %s", argv[0]);
 	if (first == argc)
 		return cli_misused(&cli, "a command is missing after %s", argc ? argv[argc - 1] : program);
 	if (first)

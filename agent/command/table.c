@@ -97,12 +97,20 @@ static const struct command *find(const struct command_table *table, const char 
 	return NULL;
 }
 
-static bool takes_next_word(const struct command_table *table, const char *option)
+const struct flag *command_table_flag(const struct command_table *table, const char *word)
 {
 	for (const struct command *row = table->rows; row->name; row++)
-		if (flags_take_next_word(row->flags, option))
-			return true;
-	return false;
+		if (flags_find(row->flags, word))
+			return flags_find(row->flags, word);
+	return NULL;
+}
+
+static bool takes_next_word(const struct command_table *table, const char *word)
+{
+	const struct flag *flag = command_table_flag(table, word);
+	const bool has_value = word[1] == '-' ? strchr(word, '=') != NULL : strlen(word) > 2;
+
+	return flag && flag->kind->type && !has_value;
 }
 
 int command_table_first_word(const struct command_table *table, int argc, char **argv)

@@ -28,6 +28,8 @@ void command_table_make(struct command_table *table, const struct command *const
  * argv is unchanged.
  */
 const struct command *command_table_take(const struct command_table *table, int *argc, char **argv);
+/* The flag of any command that the word names; NULL: none has it. */
+const struct flag *command_table_flag(const struct command_table *table, const char *word);
 /* The index of the first word that is neither an option of any command nor its value; argc if there is none. */
 int command_table_first_word(const struct command_table *table, int argc, char **argv);
 
