@@ -37,12 +37,12 @@ class Reader:
         self.lab = Lab(hosts=hosts, clients=1, **options)
         self.machines = {machine.name: machine for machine in [*self.lab.hosts, self.lab.client]}
         programs = " ".join(map(str, [dockercli.program(), *(BUILD / name for name in PROGRAMS)]))
-        for machine in self.machines.values():
-            # The pages write scripts to /usr/local/bin and files to /etc/fairlead. Both are the machine's own.
-            machine.run(f"set -e; mount -t tmpfs tmpfs /usr/local/bin; ln -s {programs} /usr/local/bin; rm -rf /etc/fairlead")
         farm = Farm(self.lab)
         for name in (f"server{number + 1}" for number in range(servers)):
             self.machines[name] = farm.add(name).start(echo=(), lines=())
+        for machine in self.machines.values():
+            # The pages write scripts to /usr/local/bin and files to /etc/fairlead. Both are the machine's own.
+            machine.run(f"set -e; mount -t tmpfs tmpfs /usr/local/bin; ln -s {programs} /usr/local/bin; rm -rf /etc/fairlead")
 
     def __enter__(self):
         return self
@@ -160,12 +160,45 @@ class PagesTest(unittest.TestCase):
             both = {(name, reader.lab.client.ip) for name in ("server1", "server2")}
             wait_for(lambda: reader.servers_at("10.99.0.200") == both, PATIENCE_S, "both servers see the client")
 
-            reader.new_lab(hosts=3, servers=2)
-            for host in reader.lab.hosts:
-                host.engine.start()
+            reader.new_lab(hosts=3, servers=3)
+            for host, arguments in zip(reader.lab.hosts, ([], [], ["--no-containers"]), strict=True):
+                host.engine.start(*arguments)
             reader.create_cluster("Three nodes that survive the loss of one")
             reader.run("Three nodes that survive the loss of one")
             wait_for(lambda: len(reader.servers_at("10.99.0.200")) == 2, PATIENCE_S, "both servers answer")
+            self.read_remote(reader)
+
+    def read_remote(self, reader):
+        """It continues on README.md's three nodes."""
+        reader.left[:0] = [block for block in manual.blocks("docs/remote.md") if block.machines]
+        first, ca, server = reader.lab.host(1), reader.lab.client.folder / "ca", reader.machines["server3"]
+
+        def weights():
+            return {row["server"]: row["weight"] for row in first.engine.get("/fairlead/servers")}
+
+        reader.run("Make the certificates")
+        for host in reader.lab.hosts:
+            host.run(f"mkdir -p /etc/fairlead && cp -r {ca}/nodes /etc/fairlead/tls")
+        reader.run("Open the port")
+        for host in reader.lab.hosts:
+            host.engine.stop()
+            host.engine.start()
+        for host in reader.lab.hosts:
+            wait_for(lambda host=host: host.engine.ask("GET", "/fairlead/servers")[0] == 200, PATIENCE_S, f"{host.name} has a leader")
+
+        self.assertEqual(re.findall(r"host\d(?= +Ready)", reader.run("Work from the desk")), ["host1", "host2", "host3"])
+        self.assertEqual(weights(), {"10.99.0.11": 1, "10.99.0.12": 2})
+        refusal, = (block.text for block in manual.blocks("docs/remote.md") if block.language == "text")
+        said = reader.run("Read only")
+        self.assertIn("10.99.0.12", said)
+        self.assertIn(refusal, said)
+
+        shutil.copytree(ca / "server3", server.folder / "tls")
+        reader.run("A server registers itself")
+        self.assertEqual(weights()[server.ip], 3)
+        wait_for(lambda: ("server3", "10.99.0.200") in reader.servers_at("10.99.0.200"), PATIENCE_S, "the new server answers")
+        reader.run("A server registers itself")
+        self.assertNotIn("server3", dict(reader.servers_at("10.99.0.200")))
 
     def test_install(self):
         with Reader("docs/install.md", hosts=1) as reader:
@@ -275,16 +308,6 @@ class PagesTest(unittest.TestCase):
                      "host3 is a worker")
             reader.run("Take a node out of service", 2)
             self.assertIn("web", reader.run("Docker's socket"))
-
-            reader.run("From another host")
-            first.engine.stop()
-            first.engine.start()
-            wait_for(lambda: first.engine.ask("GET", "/nodes")[0] == 200, PATIENCE_S, "the managers have a leader")
-            shutil.copytree(f"/proc/{first.spaces.pid}/root/etc/fairlead/tls", client.folder / ".docker")
-            self.assertEqual(re.findall(r"host\d", reader.run("From another host")), ["host1", "host2"])
-            keys, url = client.folder / ".docker", f"https://{first.ip}:2376/fairlead/mesh"
-            self.assertIn("services", client.curl(url, "--cacert", keys / "ca.pem", "--cert", keys / "cert.pem", "--key", keys / "key.pem"))
-            self.assertNotIn("services", client.curl(url, "--cacert", keys / "ca.pem", check=False))
 
 
 if __name__ == "__main__":

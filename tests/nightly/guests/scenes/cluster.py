@@ -91,13 +91,6 @@ class Cluster:
             self.nodes = 2
             stage.type(first, "docker node demote host2")
             self.wait_nodes()
-
-        def has_certificates(_):
-            stage.type(first, "systemctl restart fairleadd")
-            (self.client.folder / ".docker").mkdir()
-            for name in ("ca.pem", "cert.pem", "key.pem"):
-                (self.client.folder / ".docker" / name).write_text(first.run(f"cat /etc/fairlead/tls/{name}") + "\n")
-            self.wait_nodes()
         count = page.follow({
             ("Create a cluster", 0): founded,
             ("Create a cluster", 1): joined,
@@ -108,7 +101,6 @@ class Cluster:
             ("Take a node out of service", 0): lambda _: stage.wait(lambda: not third.engine.get("/containers/json"), "host3 has no task"),
             ("Take a node out of service", 1): demoted,
             ("Take a node out of service", 3): removed,
-            ("From another host", 0): has_certificates,
         })
         self.wait_mesh(first)
         self.wait_tasks()
