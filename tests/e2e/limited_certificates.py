@@ -15,7 +15,7 @@ from lab import namespace, routes, wait_for
 from lab.certificates import CLIENT, READ, servers_of
 from lab.tools import ROOT
 
-PORT, PATIENCE_S = 2376, 60
+PORT, PAGE_PORT, PATIENCE_S = 2376, 9324, 60
 SERVER = "10.99.0.11"
 # What docs/remote.md promises. Any other route must be refused, also one that is added later.
 FOR_BOTH = {("HEAD", "/_ping"), ("GET", "/_ping"), ("GET", "/version")}
@@ -39,8 +39,8 @@ class Secrets(dict):
 class Client(http.client.HTTPConnection):
     """On the host, with one certificate. It keeps its connection as long as the daemon does."""
 
-    def __init__(self, host, context):
-        super().__init__("127.0.0.1", PORT, PATIENCE_S)
+    def __init__(self, host, context, port=PORT):
+        super().__init__("127.0.0.1", port, PATIENCE_S)
         self.network, self.context = host.network, context
 
     def connect(self):
@@ -226,6 +226,19 @@ class LimitedCertificates:
             filters = urllib.parse.quote(json.dumps({field: [label]}))
             self.assertEqual(self.request("reader", "GET", f"{path}?filters={filters}")[0], wanted, label)
 
+    def test_only_a_reader_sees_the_live_page(self):
+        self.plant()
+        for name, wanted in (("registrar", 403), ("nobody", 403), ("reader", 200)):
+            client = Client(self.host, self.ca.context(name), PAGE_PORT)
+            self.addCleanup(client.close)
+            self.assertEqual(client.ask("GET", "/")[0], wanted)
+        client.request("GET", "/events")
+        with client.getresponse() as events:
+            text = ""
+            while "own2" not in text or SERVER not in text or "web:1" not in text:
+                text += events.readline().decode() or self.fail(text)
+        self.assertEqual(self.planted.found_in(text), set())
+
     def test_a_readers_commands_show_what_an_administrators_do(self):
         self.plant()
 
@@ -237,6 +250,7 @@ class LimitedCertificates:
         self.assertIn("Swarm: active", fairlead("reader", "info"))
         self.assertIn("Swarm: active", self.host.docker(*self.words(client="reader"), "info"))
         self.assertIn(SERVER, fairlead("reader", "server", "ls"))
+        self.assertIn("own2", fairlead("reader", "status", check=False))
         exported = json.loads(fairlead("reader", "export"))
         self.assertEqual(exported["services"][0]["check"]["interval"], "1s")
         self.assertIn("headers", exported["services"][0]["check"]["hidden"])

@@ -79,7 +79,7 @@ class Reader:
 
     def wait_ready(self):
         for host in self.lab.hosts:
-            wait_for(lambda host=host: ": ready" in self.log(host), PATIENCE_S, f"{host.name} is ready")
+            wait_for(lambda host=host: re.search(r" ready$", self.log(host), re.MULTILINE), PATIENCE_S, f"{host.name} is ready")
 
     def reload(self, heading):
         """Runs a block that edits the mesh file, and waits until its nodes have applied the file."""
@@ -189,6 +189,8 @@ class PagesTest(unittest.TestCase):
         self.assertEqual(re.findall(r"host\d(?= +Ready)", reader.run("Work from the desk")), ["host1", "host2", "host3"])
         self.assertEqual(weights(), {"10.99.0.11": 1, "10.99.0.12": 2})
         refusal, = (block.text for block in manual.blocks("docs/remote.md") if block.language == "text")
+        monitor = f"DOCKER_CERT_PATH={ca}/monitor {BUILD / PROGRAMS[1]} --tlsverify -H 10.99.0.2 status"
+        wait_for(lambda: reader.lab.client.run(monitor, check=False).returncode == 0, PATIENCE_S, "the status is green")
         said = reader.run("Read only")
         self.assertIn("10.99.0.12", said)
         self.assertIn(refusal, said)

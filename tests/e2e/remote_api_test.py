@@ -11,7 +11,7 @@ import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from e2e.limited_certificates import PORT, LimitedCertificates, Secrets  # noqa: E402
+from e2e.limited_certificates import PAGE_PORT, PORT, LimitedCertificates, Secrets  # noqa: E402
 from lab import Lab, image, wait_for  # noqa: E402
 from lab.certificates import CLIENT, EC, SERVER, Authority  # noqa: E402
 from lab.engine import SOCKET  # noqa: E402
@@ -44,7 +44,7 @@ class RemoteApi(LimitedCertificates, unittest.TestCase):
         shutil.copy(shutil.which("true"), commands)
         cls.host.engine.environment = {"HTTP_PROXY": f"http://me:{cls.planted['proxy']}@127.0.0.1:9"}
         cls.host.engine.start("--host", f"unix://{SOCKET}", "--host", f"tcp://0.0.0.0:{PORT}", *cls.ca.options("server"),
-                              "--check-commands", commands)
+                              "--check-commands", commands, "--page-addr", f"0.0.0.0:{PAGE_PORT}")
         archive = image.busybox(cls.lab.dir / "web.tar", Cmd=["httpd", "-f", "-p", "80"])
         cls.loaded = cls.docker("load", "-i", archive)
         cls.docker("swarm", "init", "--advertise-addr", cls.host.ip)

@@ -2,7 +2,7 @@
 api_toy = executable('api-toy', 'toy.c', dependencies: api_dep)
 if cmocka_dep.found()
   foreach name : ['version', 'path', 'query', 'filters', 'pattern', 'frame', 'json_text', 'route', 'fields',
-    'media_type', 'listen']
+    'media_type', 'listen', 'redact']
     test('api_' + name, executable('test_api_' + name, name + '_test.c',
       dependencies: [api_dep, cmocka_dep]), timeout: 300)
   endforeach
