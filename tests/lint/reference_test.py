@@ -11,6 +11,9 @@ import subprocess
 import sys
 import unittest
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
+from lab.commands import balancer_commands  # noqa: E402
+
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 DAEMON = BUILD / "agent/daemon/fairleadd"
@@ -20,7 +23,7 @@ ALERTS = ROOT / "agent/daemon/metrics/monitoring/prometheus/rules/alerts.yml"
 
 OPTION = re.compile(r"(?<![\w-])(--[a-z][a-z0-9-]*|-[a-zA-Z])(?![\w-])")
 DECLARED = re.compile(r"^ {2,6}((?:-\w, )?--[\w-]+(?:, --[\w-]+)*)", re.MULTILINE)
-COMMAND = re.compile(r"^  ([a-z][a-z-]*(?: show)?) ", re.MULTILINE)
+COMMAND = re.compile(r"^  ([a-z][a-z-]*) ", re.MULTILINE)
 
 
 def usage(program, *words):
@@ -63,11 +66,11 @@ def names(text):
 
 
 def docker_commands():
-    """{command: options} of the CLI. A short form such as "ps" is a command of its own."""
+    """{command: options} of the CLI. A short form such as "ps" is a command of its own. The page has --json once for all."""
     found = {}
-    for word in set(COMMAND.findall(usage(CLI, "help"))) - set(COMMAND.findall(usage(CLI, "counters"))):
+    for word in COMMAND.findall(usage(CLI).partition("as in docker:")[2]):
         for command in [f"{word} {below}" for below in COMMAND.findall(usage(CLI, word))] or [word]:
-            found[command] = declared(usage(CLI, *command.split()))
+            found[command] = declared(usage(CLI, *command.split())) - {"--json"}
     return found
 
 
@@ -84,14 +87,16 @@ class OptionsTest(unittest.TestCase):
     def test_forwarder(self):
         self.assertEqual(documented(section(page("fairleadd.md"), "The DPDK forwarder")), declared(usage(FORWARDER)))
 
-    def test_data_plane_commands(self):
-        text, told = section(page("fairlead.md"), "Data plane commands"), usage(CLI, "counters")
-        self.assertEqual({name for name in names(text) if name[0] != "-"}, set(COMMAND.findall(told)))
-        self.assertEqual(documented(text), set(OPTION.findall(told)))
+    def test_balancer_commands(self):
+        common = documented(section(page("fairlead.md"), "Common options"))
+        listed = {re.match(r"`([a-z]+(?: [a-z]+)?)", row[0])[1]: set(OPTION.findall(row[3]))
+                  for row in rows(section(page("fairlead.md"), "The balancer's commands"))}
+        real = {name: declared(usage(CLI, *name.split())) for name in balancer_commands(CLI)}
+        self.assertEqual(listed, {name: options - common for name, options in real.items()})
+        self.assertLess(common, set().union(*real.values()))
 
     def test_docker_commands(self):
         text, real = section(page("fairlead.md"), "Docker commands"), docker_commands()
-        text = section(page("fairlead.md"), "Import commands") + text
         service, short = rows(section(text, "Service options")), rows(section(text, "Short forms"))
         listed = {re.match(r"`([a-z-]+(?: [a-z-]+)?)", row[0])[1]: set(OPTION.findall(row[2]))
                   for row in rows(text) if row not in service + short}

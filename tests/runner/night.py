@@ -192,6 +192,10 @@ LONGER = (
     "e2e/shared_sources_test.BesideTasksTest",  # SharedSourcesTest, servers_to_tasks_test
     "e2e/shared_sources_test.SharedSourcesTest.test_random_*",  # its other cases
     "e2e/shared_sources_test.SharedSourcesTest.test_upgrade_*",  # failover_test.OldPeerTest
+    "e2e/commands_test.ClusterTest.test_no_option_*",  # test_examples_as_text_and_json, unit test cli_table
+    "e2e/commands_test.ClusterTest.test_one_grammar",  # StaticTest
+    "e2e/commands_test.StaticTest.test_detach_*",  # small_node_test
+    "e2e/commands_test.StaticTest.test_no_option_*",  # test_examples_as_text_and_json, unit test cli_table
     "e2e/shortage_test",  # the unit tests named refused
     "e2e/slow_start_test.ClusterServersTest",  # ServersTest
     "e2e/sources_test.EcmpTest",  # SourcesTest
