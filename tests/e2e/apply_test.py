@@ -18,7 +18,7 @@ from lab.tools import ROOT
 
 BOTH, TCP = {"one", "two"}, {"type": "tcp", **QUICK_CHECK}
 OPENAPI = json.loads((ROOT / "docs/openapi.json").read_text())
-TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool}
+TYPES = {"object": dict, "array": list, "string": str, "integer": int, "number": (int, float), "boolean": bool}
 
 
 def follow(part):
@@ -212,6 +212,8 @@ class CommandsTest(Cluster, unittest.TestCase):
 
     def assert_fits(self, value, schema):
         schema = follow(schema)
+        if value is None and schema.get("nullable"):
+            return
         self.assertIsInstance(value, TYPES[schema["type"]])
         self.assertIn(value, schema.get("enum", [value]))
         for item in value if "items" in schema else ():
@@ -222,7 +224,7 @@ class CommandsTest(Cluster, unittest.TestCase):
                 self.assert_fits(value[key], schema["properties"][key])
 
     def test_daemon_answers_as_its_description_says(self):
-        source = (ROOT / "agent/engine/balancer/balancer.c").read_text()
+        source = "".join((ROOT / "agent/engine" / name).read_text() for name in ("balancer/balancer.c", "status/status.c"))
         operations = {(method.upper(), path): operation for path, methods in OPENAPI["paths"].items()
                       for method, operation in methods.items() if method != "parameters"}
         self.assertEqual(set(operations), set(re.findall(r'{"([A-Z]+)", "(/[^"]+)"', source)))

@@ -204,6 +204,7 @@ LONGER = (
     "e2e/server_names_test.StaticNamesTest.test_hundred_*",
     "e2e/shared_sources_test.SharedSourcesTest.test_loss_of_*",  # offers_test
     "e2e/slow_start_test.TasksTest",  # ServersTest
+    *(f"e2e/status_test.{name}Test" for name in ("Faults", "Healthy", "ManyServers", "StaticPair")),  # StatusTest, server_views_test
     "e2e/survival_test.SurvivalTest.test_flows_from_*",  # test_each_obstacle_is_named
     "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
     "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request

@@ -30,6 +30,7 @@ if cmocka_dep.found()
     test('page_' + name, executable('test_page_' + name, 'page' / name + '_test.c',
       dependencies: [page_pure_dep, unit_deps]))
   endforeach
+  test('status_summary', executable('test_status_summary', 'status/summary_test.c', dependencies: [status_dep, unit_deps]))
   subdir('container')
   subdir('dns')
   subdir('resolver')
