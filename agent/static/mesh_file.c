@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "dataplane/library/check.h"
+#include "agent/static/bounds.h"
 #include "agent/static/field.h"
 #include "agent/static/json_place.h"
 #include "agent/static/node.h"
@@ -255,7 +256,7 @@ int mesh_parse(const char *bytes, size_t length, const char *name, const char *n
 	if (length > MESH_FILE_BYTES_MAX)
 		return error_set(error, -EFBIG, "%s: is larger than %d MiB, the most that is read",
 				 file.text, MESH_FILE_BYTES_MAX >> 20);
-	rc = json_file_parse(bytes, length, file.text, &document, error);
+	rc = mesh_bounds_parse(bytes, length, file.text, MESH_OF_NODE, &document, error);
 	if (rc < 0)
 		return rc;
 	root = json_place_root(document, file.text, error);

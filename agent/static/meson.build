@@ -1,7 +1,7 @@
 # A mesh out of a file: static mode.
 mesh_file_deps = [base_dep, mesh_rules_dep, access_file_dep, check_spec_dep]
 mesh_file_lib = static_library('mesh_file',
-  'balancing.c', 'difference.c', 'field.c', 'health.c', 'health_keys.c', 'json_place.c', 'mesh_file.c', 'node.c', 'server.c', 'service.c',
+  'balancing.c', 'bounds.c', 'difference.c', 'field.c', 'health.c', 'health_keys.c', 'json_place.c', 'mesh_file.c', 'node.c', 'server.c', 'service.c',
   dependencies: mesh_file_deps)
 mesh_file_dep = declare_dependency(link_with: mesh_file_lib, dependencies: mesh_file_deps)
 static_control_dep = declare_dependency(link_with: static_library('static_control', 'control.c', dependencies: base_dep))

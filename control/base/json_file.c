@@ -120,34 +120,6 @@ int json_file_read(const char *path, size_t bytes_max, char **bytes, size_t *len
 	return 0;
 }
 
-/*
- * Counts what jansson would have to allocate. Where the bytes are not JSON the counts mean
- * nothing, and need not: jansson stops where it sees that.
- */
-static int check_size(const char *bytes, size_t length, const char *name, struct error *error)
-{
-	size_t containers = 0, values = 1;
-	bool quoted = false;
-
-	for (size_t i = 0; i < length; i++) {
-		const char byte = bytes[i];
-		if (byte == '"')
-			quoted = !quoted;
-		else if (quoted)
-			i += byte == '\\';
-		else if (byte == '{' || byte == '[')
-			containers++;
-		else if (byte == ',')
-			values++;
-		if (containers > JSON_FILE_CONTAINERS_MAX || values > JSON_FILE_VALUES_MAX)
-			return error_set(error, -EFBIG,
-					 "%s: holds more than %d objects and arrays or %d values; "
-					 "leave out what is not needed",
-					 name, JSON_FILE_CONTAINERS_MAX, JSON_FILE_VALUES_MAX);
-	}
-	return 0;
-}
-
 static int check_content(const char *bytes, size_t length, const char *name, struct error *error)
 {
 	for (size_t i = 0; i < length; i++) {
@@ -157,11 +129,13 @@ static int check_content(const char *bytes, size_t length, const char *name, str
 	return error_set(error, -EINVAL, "%s: is empty; it must hold a JSON object", name);
 }
 
+_Static_assert(JSON_PARSER_MAX_DEPTH == 2048, "the cure names it");
+
 static const char *syntax_cure(enum json_error_code code)
 {
 	switch (code) {
 	case json_error_stack_overflow:
-		return "; nest less deeply";
+		return "; nest less deeply than 2048 levels";
 	case json_error_invalid_utf8:
 		return "; save the file as UTF-8";
 	case json_error_null_character:
@@ -192,16 +166,20 @@ static int syntax_error(const json_error_t *json, const char *name, struct error
 			 json->column, text, syntax_cure(code));
 }
 
-/* 0: none begins here, or it has no end. */
-static size_t comment_length(const char *at, size_t left)
+size_t json_file_comment_length(const char *at, size_t left)
 {
 	const bool is_block = left > 1 && !memcmp(at, "/*", 2);
 	const char *end;
 
 	if (!is_block && *at != '#' && (left < 2 || memcmp(at, "//", 2) != 0))
 		return 0;
-	if (!is_block)
-		return strcspn(at, "\r\n");
+	if (!is_block) {
+		size_t length = 1;
+
+		while (length < left && at[length] && at[length] != '\r' && at[length] != '\n')
+			length++;
+		return length;
+	}
 	end = memmem(at + 2, left - 2, "*/", 2);
 	return end ? (size_t)(end + 2 - at) : 0;
 }
@@ -214,7 +192,7 @@ static void blank_extensions(char *text, size_t length)
 	for (size_t i = 0, comment; i < length; i++) {
 		if (strchr(" \t\r\n", text[i]))
 			continue;
-		comment = comment_length(text + i, length - i);
+		comment = json_file_comment_length(text + i, length - i);
 		for (size_t k = i; k < i + comment; k++)
 			text[k] = text[k] == '\n' ? '\n' : ' ';
 		if (comment)
@@ -230,20 +208,22 @@ static void blank_extensions(char *text, size_t length)
 	}
 }
 
-static int parse(const char *given, size_t length, const char *name, json_t **document, struct error *error)
+static int parse(const char *given, size_t length, const char *name, const struct json_file_guard *guard, json_t **document,
+		 struct error *error)
 {
-	__attribute__((cleanup(bytes_release))) char *bytes = calloc(length + 1, 1);
+	__attribute__((cleanup(bytes_release))) char *bytes = NULL;
 	json_error_t json;
 	json_t *root;
-	int rc;
+	int rc = guard ? guard->check(guard->context, given, length, name, error) : 0;
 
+	if (rc < 0)
+		return rc;
+	bytes = calloc(length + 1, 1);
 	if (!bytes)
 		return error_set(error, -ENOMEM, "%s: not enough memory to read it", name);
 	if (length)
 		blank_extensions(memcpy(bytes, given, length), length);
 	rc = check_content(bytes, length, name, error);
-	if (rc == 0)
-		rc = check_size(bytes, length, name, error);
 	if (rc < 0)
 		return rc;
 	root = json_loadb(bytes, length, JSON_REJECT_DUPLICATES | JSON_DECODE_ANY, &json);
@@ -259,18 +239,23 @@ static bool begins(const char *bytes, size_t length, const char *mark)
 }
 
 /* Editors on Windows begin a file with a byte order mark, and may save it as UTF-16. */
-int json_file_parse(const char *bytes, size_t length, const char *name, json_t **document,
-		    struct error *error)
+int json_file_parse_guarded(const char *bytes, size_t length, const char *name, const struct json_file_guard *guard,
+			    json_t **document, struct error *error)
 {
 	__attribute__((cleanup(bytes_release))) char *text = NULL;
 	const bool big_endian = begins(bytes, length, "\xfe\xff");
 
 	if (begins(bytes, length, "\xef\xbb\xbf"))
-		return parse(bytes + 3, length - 3, name, document, error);
+		return parse(bytes + 3, length - 3, name, guard, document, error);
 	if (!big_endian && !begins(bytes, length, "\xff\xfe"))
-		return parse(bytes, length, name, document, error);
+		return parse(bytes, length, name, guard, document, error);
 	text = utf16_decode(bytes + 2, length - 2, big_endian, &length);
 	if (!text)
 		return error_set(error, -ENOMEM, "%s: not enough memory to read it", name);
-	return parse(text, length, name, document, error);
+	return parse(text, length, name, guard, document, error);
+}
+
+int json_file_parse(const char *bytes, size_t length, const char *name, json_t **document, struct error *error)
+{
+	return json_file_parse_guarded(bytes, length, name, NULL, document, error);
 }

@@ -2,22 +2,13 @@
 #ifndef FL_CONTROL_BASE_JSON_FILE_H
 #define FL_CONTROL_BASE_JSON_FILE_H
 /*
- * From a file to a JSON document, with bounds on what untrusted bytes can make us read, allocate
- * and nest. Errors are negative errnos and messages "file: ..." or "file: line 3, column 7: ...".
+ * From a file to a JSON document, with bounds on what untrusted bytes can make us read and
+ * nest. Errors are negative errnos and messages "file: ..." or "file: line 3, column 7: ...".
  */
 #include <jansson.h>
 #include <stddef.h>
 
 #include "lbtables/error.h"
-
-enum {
-	/*
-	 * Bytes say little about memory: "{}," takes 3 bytes here and 224 in jansson. With these
-	 * two a document costs 1.3 GiB at most, and a mesh that fills its 64 MiB still fits.
-	 */
-	JSON_FILE_CONTAINERS_MAX = 1 << 21, /* objects and arrays */
-	JSON_FILE_VALUES_MAX = 1 << 23,
-};
 
 /* A path as messages name it: printable, and cut at the front where it is long. */
 struct json_file_name {
@@ -41,4 +32,14 @@ int json_file_read(const char *path, size_t bytes_max, char **bytes, size_t *len
  */
 int json_file_parse(const char *bytes, size_t length, const char *name, json_t **document,
 		    struct error *error);
+
+/* The same for a text that may be large. The guard sees it in UTF-8 before it is copied or parsed, and can refuse it. */
+struct json_file_guard {
+	int (*check)(const void *context, const char *text, size_t length, const char *name, struct error *error);
+	const void *context;
+};
+int json_file_parse_guarded(const char *bytes, size_t length, const char *name, const struct json_file_guard *guard,
+			    json_t **document, struct error *error);
+/* Of the comment that begins here. 0: none does, or it has no end. */
+size_t json_file_comment_length(const char *at, size_t left);
 #endif
