@@ -530,6 +530,7 @@ const struct engine_ops node_swarm_ops = {
     .each_network = each_network,
     .check_task = node_check_task,
     .check_servers = balancer_check_servers,
+    .describe_change = balancer_describe_change,
     .check_template = template_check,
     .bridge_containers = bridge_containers,
     .network_containers = network_containers,

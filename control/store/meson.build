@@ -1,5 +1,5 @@
 store_lib = static_library('store',
-  'message.c', 'object.c', 'scale.c', 'snapshot.c', 'stop_delay.c', 'store.c', 'transaction.c', 'tree.c', 'view.c',
+  'history.c', 'message.c', 'object.c', 'scale.c', 'snapshot.c', 'stop_delay.c', 'store.c', 'transaction.c', 'tree.c', 'view.c',
   dependencies: json_map_dep)
 store_dep = declare_dependency(link_with: store_lib, dependencies: json_map_dep)
 # The balancing options in its labels, and encrypted networks.

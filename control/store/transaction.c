@@ -60,6 +60,20 @@ struct transaction *transaction_new(int64_t time, bool atomic)
 	return transaction;
 }
 
+struct transaction *transaction_copy(const struct transaction *transaction)
+{
+	struct transaction *copy = calloc(1, sizeof(*copy));
+
+	if (!copy || reserve(copy, transaction->size)) {
+		free(copy);
+		return NULL;
+	}
+	memcpy(copy->bytes, transaction->bytes, transaction->size);
+	copy->size = transaction->size;
+	copy->count = transaction->count;
+	return copy;
+}
+
 void transaction_free(struct transaction *transaction)
 {
 	if (!transaction)

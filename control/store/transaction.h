@@ -18,6 +18,7 @@ struct transaction;
 
 /* time: now, nanoseconds since 1970; becomes created_at and updated_at. NULL: no memory. */
 struct transaction *transaction_new(int64_t time, bool atomic);
+struct transaction *transaction_copy(const struct transaction *transaction); /* NULL: no memory */
 void transaction_free(struct transaction *transaction); /* NULL is fine */
 
 /*

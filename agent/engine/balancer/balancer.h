@@ -18,4 +18,6 @@ void balancer_api_take(struct balancer_api *api, const Fl__Survey *answer);
 /* For struct engine_ops. */
 int balancer_check_servers(const struct store_view *view, const Fl__ClusterSpec *cluster, const Fl__Service *service,
 			   char **overrides, struct error *error);
+int balancer_describe_change(const struct store_view *view, const struct transaction *transaction, const char *caller,
+			     struct history_draft *draft);
 #endif

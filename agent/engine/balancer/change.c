@@ -3,6 +3,8 @@
 
 #include <errno.h>
 
+#include "agent/engine/balancer/facts.h"
+#include "agent/engine/balancer/record.h"
 #include "agent/static/field.h"
 #include "control/base/cleanup.h"
 #include "control/base/clock.h"
@@ -12,6 +14,11 @@
 void change_clear(struct change *c)
 {
 	transaction_free(steal_ptr(&c->transaction));
+	history_draft_clear(&c->draft);
+	json_decref(steal_ptr(&c->removed));
+	json_decref(steal_ptr(&c->restored));
+	json_decref(steal_ptr(&c->judged));
+	trials_clear(&c->trials);
 	json_decref(steal_ptr(&c->file));
 	json_decref(steal_ptr(&c->touched));
 	free(steal_ptr(&c->decided));
@@ -22,18 +29,49 @@ void change_clear(struct change *c)
 	free((void *)steal_ptr(&c->proposal));
 }
 
+void change_name(struct change *c, const char *format, ...)
+{
+	va_list arguments;
+
+	va_start(arguments, format);
+	vsnprintf(c->command, sizeof(c->command), format, arguments);
+	va_end(arguments);
+}
+
+static int describe(struct change *c)
+{
+	struct record_origin origin = {c->caller, c->command, FL__HISTORY_RECORD__KIND__CONFIGURATION, c->undoes};
+
+	if (c->is_of_servers)
+		origin.kind = FL__HISTORY_RECORD__KIND__SERVERS;
+	else if (c->undoes)
+		origin.kind = FL__HISTORY_RECORD__KIND__UNDO;
+	if (record_describe(c->view, c->transaction, &origin, &c->draft))
+		return error_set(&c->error, -ENOMEM, "out of memory");
+	if (c->draft.record && !c->is_of_servers && !c->draft.record->has_undo)
+		json_array_append_new(c->warnings, json_sprintf("no rollback can undo this change, because what it replaces takes "
+								"more than %d MiB in the history",
+								HISTORY_UNDO_BYTES_MAX >> 20));
+	return 0;
+}
+
 int change_plan(struct change *c, change_planner *planner)
 {
 	change_clear(c);
-	c->concerns_all = false;
+	c->concerns_all = c->is_of_servers = false;
+	c->undoes = 0;
 	c->transaction = transaction_new(clock_wall_ns(), true);
+	c->removed = json_object();
+	c->restored = json_object();
+	c->judged = json_object();
 	c->touched = json_object();
 	c->lines = json_array();
 	c->warnings = json_array();
 	error_set(&c->error, -ENOMEM, "out of memory");
-	if (c->transaction && c->touched && c->lines && c->warnings)
-		c->error.code = planner(c);
-	return c->error.code;
+	if (!c->transaction || !c->removed || !c->restored || !c->judged || !c->touched || !c->lines || !c->warnings)
+		return c->error.code;
+	c->error.code = planner(c);
+	return c->error.code ?: describe(c);
 }
 
 /* The keys with which static mode describes its nodes. */
@@ -82,6 +120,35 @@ static int complete_backends(struct change *c, size_t index, json_t *entry)
 	return 0;
 }
 
+static int list_pruned(struct change *c)
+{
+	struct store_iterator services;
+	const Fl__Service *service;
+	const json_t *entry;
+	size_t i;
+
+	store_iterate(c->view, STORE_SERVICE, &services);
+	while ((service = store_next(&services)))
+		if (file_may_prune(service) && json_object_set_new(c->removed, service->spec->name, json_true()))
+			return -ENOMEM;
+	json_array_foreach (json_object_get(c->file, "services"), i, entry)
+		json_object_del(c->removed, json_text(entry, "name") ?: "");
+	return 0;
+}
+
+/* A copy in which keys of the file and of its services can be set. The body stays for a second attempt. */
+static json_t *copy_file(json_t *body)
+{
+	json_t *file = json_copy(body), *services = json_object_get(body, "services"), *entry;
+	size_t i;
+
+	if (json_is_array(services))
+		json_object_set_new(file, "services", json_array());
+	json_array_foreach (services, i, entry)
+		json_array_append_new(json_object_get(file, "services"), json_copy(entry));
+	return file;
+}
+
 /* A setting that the file leaves out stays, unless it prunes. "families" is the tasks' too, so it always stays. */
 int change_apply(struct change *c)
 {
@@ -90,7 +157,8 @@ int change_apply(struct change *c)
 	json_t *value;
 	size_t i;
 
-	c->file = json_deep_copy(c->body);
+	change_name(c, "apply -f %s%s%s", c->file_name, c->prunes ? " --prune" : "", c->verifies ? " --verify" : "");
+	c->file = copy_file(c->body);
 	json_object_del(c->file, "$schema");
 	json_object_del(stored, "services");
 	json_object_foreach (stored, key, value)
@@ -101,7 +169,17 @@ int change_apply(struct change *c)
 			return c->error.code;
 	if (drop_node_keys(c))
 		return c->error.code;
+	if (c->prunes && list_pruned(c))
+		return -ENOMEM;
 	return change_write(c);
+}
+
+/* For the history. The mesh is that of load(). */
+static void name_command(struct change *c, const struct mesh *mesh, const char *verb, const char *value)
+{
+	c->is_of_servers = true;
+	change_name(c, "%s %s%s%s%s%s", verb, c->service ? mesh->services->name : "", c->service ? " " : "", c->server,
+		    value ? " " : "", value ?: "");
 }
 
 /* Sets file to the stored service that the request names, or to all. */
@@ -155,8 +233,11 @@ int change_put_server(struct change *c)
 	if (!json_is_object(c->body) || json_object_get(c->body, "address") || json_object_get(c->body, "port"))
 		return error_set(&c->error, -EINVAL,
 				 "the body must be an object such as {\"weight\": 2}; the path has the address and the port");
-	if (load(c, &overrides, &mesh))
+	if (load(c, &overrides, &mesh) || !mesh)
 		return c->error.code;
+	name_command(c, mesh, "server add", NULL);
+	if (record_mark(&c->draft, facts_mark(mesh->services->name, "server", host_port_text(&at).text)))
+		return -ENOMEM;
 	position = remove_backend(backends_of(c, 0), &at);
 	server = json_pack("{ss so*}", "address", at.host, "port", at.port ? json_integer(at.port) : NULL);
 	if (json_object_update(server, c->body))
@@ -167,7 +248,7 @@ int change_put_server(struct change *c)
 }
 
 struct removal {
-	const struct change *change;
+	struct change *change;
 	struct mesh *mesh;
 };
 
@@ -177,8 +258,9 @@ static int remove_selected(void *context, const struct static_service *service, 
 	const struct removal *r = context;
 	const struct host_port at = overrides_host_port(server);
 
-	(void)error;
 	remove_backend(backends_of(r->change, (size_t)(service - r->mesh->services)), &at);
+	if (record_mark(&r->change->draft, facts_mark(service->name, "server", host_port_text(&at).text)))
+		return error_set(error, -ENOMEM, "out of memory");
 	return 0;
 }
 
@@ -189,6 +271,7 @@ int change_remove_server(struct change *c)
 
 	if (load(c, &overrides, &mesh) || !mesh)
 		return c->error.code;
+	name_command(c, mesh, "server rm", NULL);
 	if (overrides_select(mesh, c->service ? mesh->services->name : NULL, c->server, remove_selected, &(struct removal){c, mesh},
 			     &c->error))
 		return c->error.code;
@@ -235,6 +318,7 @@ static int run_command(struct change *c, const struct mesh *mesh, struct overrid
 	size_t count = c->service ? 2 : 1;
 	struct override_result last;
 
+	name_command(c, mesh, verb, weight);
 	words[count++] = c->server;
 	if (weight)
 		words[count++] = weight;
@@ -242,6 +326,15 @@ static int run_command(struct change *c, const struct mesh *mesh, struct overrid
 		return c->error.code;
 	json_array_clear(c->lines);
 	return json_array_append_new(c->lines, json_string(c->error.message)) ? -ENOMEM : 0;
+}
+
+static void mark_override(void *change, const char *service, const char *kind, const char *server, const char *value)
+{
+	struct change *c = change;
+
+	(void)value;
+	if (record_mark(&c->draft, facts_mark(service, kind, server)))
+		c->error.code = -ENOMEM;
 }
 
 /* The store may stay as it is, as when `enable` meets a server that only one node drains. So the nodes are told what was meant. */
@@ -255,7 +348,9 @@ static int note_decided(struct change *c, const struct mesh *mesh, bool sets_sta
 	if (sets_weight && overrides_add_meant(&decided, mesh, service, c->server, true, &c->error))
 		return c->error.code;
 	c->decided = overrides_text(&decided, NULL);
-	if (!c->decided)
+	c->error.code = 0;
+	facts_visit_overrides(c->decided, mark_override, c);
+	if (!c->decided || c->error.code)
 		return error_set(&c->error, -ENOMEM, "out of memory");
 	return 0;
 }

@@ -3,8 +3,9 @@
 #define FL_AGENT_ENGINE_BALANCER_CHANGE_H
 /* From a request and a view of the store to one atomic transaction. Pure but for new IDs, so it runs beside the loop. */
 #include "agent/engine/balancer/file.h"
+#include "agent/engine/balancer/trials.h"
 #include "control/json/map.h"
-#include "control/store/transaction.h"
+#include "control/store/history.h"
 
 #include "control/proto/cluster.pb-c.h"
 
@@ -13,13 +14,23 @@ struct change {
 	const struct store_view *view;
 	const struct json_map *json;
 	json_t *body;
-	const char *file_name;        /* NULL: the request is about one server */
+	const char *caller;
+	const char *file_name;        /* NULL: the request has no file */
 	const char *service, *server; /* service NULL: all that have the server */
-	bool prunes;
+	bool prunes, verifies;
+	uint64_t target; /* the change to return to, or to take back */
 	json_t *servers; /* as GET /fairlead/servers has them; NULL: the nodes have not been asked */
 
 	/* The result, until change_clear. */
 	struct transaction *transaction;
+	struct history_draft draft;
+	char command[HISTORY_LINE_BYTES_MAX]; /* for the history */
+	bool is_of_servers;                   /* a registration, a drain or a weight */
+	uint64_t undoes;                      /* the change that it takes back; else 0 */
+	json_t *removed;                      /* an object, whose keys are the services to remove */
+	json_t *restored;                     /* by a rollback: {SERVICE: {"labels": for a new one, "overrides": TEXT}} */
+	json_t *judged;                       /* an object, whose keys are the services whose verdicts the answer has */
+	struct trials trials;
 	json_t *file;      /* with the services that the request is about */
 	json_t *touched;   /* the position there of each that changes, by its name; -1: it is removed */
 	bool concerns_all; /* a setting changes, or where a service is published: the file does not tell who serves the old one */
@@ -35,9 +46,13 @@ typedef int change_planner(struct change *change);
 change_planner change_apply, change_put_server, change_remove_server;
 /* -EAGAIN: it needs change.servers, because only the nodes know the addresses of names, and the servers that have left. */
 change_planner change_override;
+/* rollback.c: undoes the last apply in force; returns to `target`; undoes `target` alone, unless others build on it. */
+change_planner change_undo_last, change_return, change_take_back;
 
 int change_plan(struct change *change, change_planner *planner);
 void change_clear(struct change *change);
+
+__attribute__((format(printf, 2, 3))) void change_name(struct change *change, const char *format, ...); /* sets command */
 
 /* write.c: stores change.file. */
 int change_write(struct change *change);

@@ -48,13 +48,20 @@ json_t *file_export(const struct store_view *view, const json_t *names, struct o
 	return steal_ptr(&file);
 }
 
+bool file_has_tasks(const Fl__ServiceSpec *spec)
+{
+	const Fl__ContainerSpec *container = spec->task_template ? spec->task_template->container_spec : NULL;
+
+	return !container || strcmp(container->image ?: "", SERVERS_IMAGE) != 0;
+}
+
 bool file_may_prune(const Fl__Service *service)
 {
 	const Fl__ServiceSpec *spec = service->spec;
 
 	for (size_t i = 0; i < spec->n_labels; i++)
 		if (!strcmp(spec->labels[i]->key, SERVERS_APPLIED_LABEL))
-			return !strcmp(spec->task_template->container_spec->image, SERVERS_IMAGE);
+			return !file_has_tasks(spec);
 	return false;
 }
 
@@ -120,7 +127,8 @@ static int check_capacity(const struct mesh *mesh, struct error *error)
 	return 0;
 }
 
-int file_check(const struct store_view *view, json_t *file, const char *name, bool prunes, struct mesh **mesh, struct error *error)
+int file_check(const struct store_view *view, json_t *file, const char *name, const json_t *removed, struct mesh **mesh,
+	       struct error *error)
 {
 	json_t *own = json_object_get(file, "services"), *entry;
 	AUTO_JSON json_t *whole = json_copy(file), *all = json_copy(own), *names = json_object();
@@ -134,7 +142,7 @@ int file_check(const struct store_view *view, json_t *file, const char *name, bo
 	while ((service = store_next(&services))) {
 		if (!service_has_pool(service->spec) || json_object_get(names, service->spec->name))
 			continue;
-		if (prunes && file_may_prune(service))
+		if (json_object_get(removed, service->spec->name))
 			continue;
 		json_array_append_new(all, servers_entry(service->spec, NULL));
 	}
@@ -145,10 +153,10 @@ int file_check(const struct store_view *view, json_t *file, const char *name, bo
 	return error->code;
 }
 
-int file_keep_overrides(const Fl__Service *service, const struct mesh *mesh, char **overrides)
+int file_keep_overrides(const char *text, const struct mesh *mesh, char **overrides)
 {
 	AUTO_OVERRIDES struct overrides kept = {0};
-	const int err = overrides_parse(service->server_overrides, &kept);
+	const int err = overrides_parse(text, &kept);
 
 	if (err || !kept.count)
 		return err;
@@ -171,7 +179,7 @@ int balancer_check_servers(const struct store_view *view, const Fl__ClusterSpec 
 	error_set(error, -ENOMEM, "out of memory");
 	if (service && json_array_append_new(json_object_get(file, "services"), servers_entry(service->spec, error)))
 		return error->code;
-	if (file_check(view, file, NULL, false, &mesh, error))
+	if (file_check(view, file, NULL, NULL, &mesh, error))
 		return error->code;
-	return service && overrides ? file_keep_overrides(service, mesh, overrides) : 0;
+	return service && overrides ? file_keep_overrides(service->server_overrides, mesh, overrides) : 0;
 }

@@ -14,12 +14,15 @@ json_t *file_export(const struct store_view *view, const json_t *names, struct o
 
 /* Whether `apply --prune` removes the service if the file lacks it. */
 bool file_may_prune(const Fl__Service *service);
+/* Whether a service with servers has containers beside them. */
+bool file_has_tasks(const Fl__ServiceSpec *spec);
 
 /* Checks the file together with the stored services that stay, which come last in *mesh. name NULL: no user has written the file,
- * so an error names services and servers instead of positions. */
-int file_check(const struct store_view *view, json_t *file, const char *name, bool prunes, struct mesh **mesh, struct error *error);
-/* Those of the service's overrides that hold in such a mesh, for free(). Without any, *overrides stays. 0 or -ENOMEM. */
-int file_keep_overrides(const Fl__Service *service, const struct mesh *mesh, char **overrides);
+ * so an error names services and servers instead of positions. removed: an object whose keys do not stay; may be NULL. */
+int file_check(const struct store_view *view, json_t *file, const char *name, const json_t *removed, struct mesh **mesh,
+	       struct error *error);
+/* Those of a service's overrides that hold in such a mesh, for free(). Without any, *overrides stays. 0 or -ENOMEM. */
+int file_keep_overrides(const char *text, const struct mesh *mesh, char **overrides);
 /* Rewrites a message "NAME: POSITION: ..." in that way, for all services from `first` on. */
 void file_name_positions(const json_t *file, size_t first, struct error *error);
 #endif

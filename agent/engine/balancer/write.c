@@ -82,13 +82,31 @@ static void spare_older_nodes(struct change *c, const char *service, json_t *lab
 							service));
 }
 
+/* The labels that a service has before the file's are written. */
+static json_t *first_labels(const struct change *c, const char *name, const Fl__Service *old)
+{
+	if (old)
+		return labels_of(old->spec->labels, old->spec->n_labels);
+	if (json_object_get(c->restored, name))
+		return json_copy(json_object_get(json_object_get(c->restored, name), "labels"));
+	return json_pack("{ss}", SERVERS_APPLIED_LABEL, "true");
+}
+
+/* Those that hold in the new mesh, as by file_keep_overrides. */
+static int keep_overrides(const struct change *c, const char *name, const Fl__Service *old, const struct mesh *mesh, char **kept)
+{
+	const char *restored = json_text(json_object_get(c->restored, name), "overrides");
+
+	if (restored)
+		return file_keep_overrides(restored, mesh, kept);
+	return old ? file_keep_overrides(old->server_overrides, mesh, kept) : 0;
+}
+
 /* The spec of a new service, but with those labels of the old one that no file expresses. */
 static int make_spec(struct change *c, json_t *entry, const struct static_service *s, const Fl__Service *old,
 		     Fl__ServiceSpec **spec)
 {
-	AUTO_JSON json_t *labels = old ? labels_of(old->spec->labels, old->spec->n_labels)
-				       : json_pack("{ss}", SERVERS_APPLIED_LABEL, "true"),
-			 *json = NULL;
+	AUTO_JSON json_t *labels = first_labels(c, s->name, old), *json = NULL;
 
 	if (old && !service_has_pool(old->spec))
 		return error_set(&c->error, -EINVAL, "a service of containers is called %s; use another name", s->name);
@@ -124,10 +142,12 @@ static int update_service(struct change *c, size_t index, const struct mesh *mes
 	Fl__ServiceSpec spec = *old->spec;
 	Fl__Service service = *old;
 
-	if (json_equal(was, is))
+	if (json_equal(was, is) && !json_object_get(c->restored, spec.name))
 		return 0;
-	if (file_keep_overrides(old, mesh, &overrides))
+	if (keep_overrides(c, spec.name, old, mesh, &overrides))
 		return -ENOMEM;
+	if (json_equal(was, is) && !strcmp(overrides ?: "", old->server_overrides ?: ""))
+		return 0;
 	spec.labels = wanted->labels;
 	spec.n_labels = wanted->n_labels;
 	if (differ(was, is, "constraints")) {
@@ -159,6 +179,7 @@ static int write_service(struct change *c, size_t index, json_t *entry, const st
 	const Fl__Service *old = service_named(c->view, mesh->services[index].name);
 	Fl__Service service = FL__SERVICE__INIT;
 	AUTO_MESSAGE Fl__ServiceSpec *spec = NULL;
+	AUTO_FREE char *overrides = NULL;
 	char id[ID_SIZE];
 	int err;
 
@@ -166,6 +187,9 @@ static int write_service(struct change *c, size_t index, json_t *entry, const st
 		return refuse(c, index);
 	if (old)
 		return update_service(c, index, mesh, old, spec, claims);
+	if (keep_overrides(c, spec->name, NULL, mesh, &overrides))
+		return -ENOMEM;
+	service.server_overrides = overrides;
 	service.id = id;
 	service.spec = spec;
 	*claims = true;
@@ -176,15 +200,15 @@ static int write_service(struct change *c, size_t index, json_t *entry, const st
 	return added(c, transaction_create(c->transaction, &service.base));
 }
 
-static int prune(struct change *c, const struct mesh *mesh)
+static int remove_services(struct change *c)
 {
 	struct store_iterator services;
 	const Fl__Service *service;
 	int err = 0;
 
 	store_iterate(c->view, STORE_SERVICE, &services);
-	while (!err && c->prunes && (service = store_next(&services))) {
-		if (!file_may_prune(service) || mesh_find_service(mesh, service->spec->name))
+	while (!err && (service = store_next(&services))) {
+		if (!json_object_get(c->removed, service->spec->name))
 			continue;
 		json_object_set_new(c->touched, service->spec->name, json_integer(-1));
 		c->concerns_all = true;
@@ -280,11 +304,47 @@ static int try_out(struct change *c, bool has_new_settings)
 	return err;
 }
 
+/* Tasks take all connections while no server is usable, so the servers' verdicts do not tell whether such a service serves. */
+static bool relies_on_servers(const struct store_view *view, const char *name)
+{
+	const Fl__Service *service = service_named(view, name);
+	struct store_iterator services;
+
+	if (service && file_has_tasks(service->spec))
+		return false;
+	store_iterate(view, STORE_SERVICE, &services);
+	while ((service = store_next(&services)))
+		if (file_has_tasks(service->spec) && !strcmp(service_balancing(service->spec).canary_of, name))
+			return false;
+	return true;
+}
+
+/* A new service has nothing to lose, so only `verifies` makes the manager connect to its servers. */
+static int choose_judged(struct change *c, const struct mesh *mesh, bool has_new_settings)
+{
+	for (size_t i = 0; i < json_array_size(json_object_get(c->file, "services")); i++) {
+		const struct static_service *s = &mesh->services[i];
+		const Fl__Service *old = service_named(c->view, s->name);
+		AUTO_JSON json_t *was = NULL;
+
+		if (!has_new_settings && !json_object_get(c->touched, s->name))
+			continue;
+		if (!relies_on_servers(c->view, s->name))
+			continue;
+		if (json_object_set_new(c->judged, s->name, json_true()))
+			return -ENOMEM;
+		was = old ? servers_entry(old->spec, NULL) : NULL;
+		if ((old || c->verifies) && trials_choose(&c->trials, s, was))
+			return -ENOMEM;
+	}
+	return 0;
+}
+
 int change_write(struct change *c)
 {
 	AUTO_MESH struct mesh *mesh = NULL;
 	bool claims = false, has_new_settings = false;
-	int err = file_check(c->view, c->file, c->file_name, c->prunes, &mesh, &c->error);
+	int err = file_check(c->view, c->file, c->file_name, c->removed, &mesh, &c->error);
 	json_t *entry;
 	size_t i;
 
@@ -292,10 +352,12 @@ int change_write(struct change *c)
 		if (!err)
 			err = write_service(c, i, entry, mesh, &claims);
 	if (!err)
-		err = prune(c, mesh);
+		err = remove_services(c);
 	if (!err)
 		err = write_settings(c, claims, &has_new_settings);
 	if (!err)
 		err = try_out(c, has_new_settings);
+	if (!err && !c->is_of_servers)
+		err = choose_judged(c, mesh, has_new_settings);
 	return err;
 }

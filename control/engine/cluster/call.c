@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "control/base/clock.h"
+#include "control/engine/cluster/recorded.h"
 #include "control/store/object.h"
 
 /* A request that waits for the manager. */
@@ -174,6 +175,26 @@ static void on_proposed(void *context, const struct manager_outcome *outcome)
 	free(call);
 }
 
+static void on_recorded(void *call, const struct manager_outcome *outcome, uint64_t number)
+{
+	(void)number;
+	on_proposed(call, outcome);
+}
+
+/* Docker's routes can change the services with servers too, and their settings. */
+static void propose_recorded(struct call *call, const struct transaction *transaction)
+{
+	struct history_draft draft = {0};
+	const int err =
+	    call->engine->ops->describe_change(manager_view(call->manager), transaction, api_request_caller(call->request), &draft);
+
+	if (err)
+		on_proposed(call, &(struct manager_outcome){.err = err});
+	else
+		recorded_propose(call->engine, transaction, &draft, on_recorded, call);
+	history_draft_clear(&draft);
+}
+
 static void propose(struct engine *engine, struct api_request *request,
 		    const struct transaction *transaction, enum store_table table, const char *name,
 		    struct call_answer answer)
@@ -187,7 +208,10 @@ static void propose(struct engine *engine, struct api_request *request,
 	call->answer = answer;
 	call->table = table;
 	snprintf(call->name, sizeof(call->name), "%s", name);
-	manager_propose(call->manager, transaction, on_proposed, call);
+	if (engine->ops->describe_change && (table == STORE_SERVICE || table == STORE_CLUSTER))
+		propose_recorded(call, transaction);
+	else
+		manager_propose(call->manager, transaction, on_proposed, call);
 }
 
 void call_propose(struct engine *engine, struct api_request *request,
@@ -213,7 +237,7 @@ static void propose_one(struct engine *engine, struct api_request *request,
 void call_create(struct engine *engine, struct api_request *request, const ProtobufCMessage *object,
 		 const char *name, struct call_answer answer)
 {
-	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
+	struct transaction *transaction = transaction_new(clock_wall_ns(), true);
 	const int rc = transaction ? transaction_create(transaction, object) : -ENOMEM;
 
 	propose_one(engine, request, transaction, rc, store_table_of(object->descriptor), name,
@@ -223,7 +247,7 @@ void call_create(struct engine *engine, struct api_request *request, const Proto
 void call_update(struct engine *engine, struct api_request *request, const ProtobufCMessage *object,
 		 struct call_answer answer)
 {
-	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
+	struct transaction *transaction = transaction_new(clock_wall_ns(), true);
 	const int rc = transaction ? transaction_update(transaction, object) : -ENOMEM;
 
 	propose_one(engine, request, transaction, rc, store_table_of(object->descriptor),
@@ -233,7 +257,7 @@ void call_update(struct engine *engine, struct api_request *request, const Proto
 void call_delete(struct engine *engine, struct api_request *request, enum store_table table,
 		 const char *id, struct call_answer answer)
 {
-	struct transaction *transaction = transaction_new(clock_wall_ns(), false);
+	struct transaction *transaction = transaction_new(clock_wall_ns(), true);
 	const int rc = transaction ? transaction_delete(transaction, table, id, 0) : -ENOMEM;
 
 	propose_one(engine, request, transaction, rc, table, id, answer);

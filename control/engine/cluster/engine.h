@@ -13,6 +13,7 @@
 #include "control/json/map.h"
 #include "control/manager/manager.h"
 #include "control/membership/membership.h"
+#include "control/store/history.h"
 
 #include "control/proto/api.pb-c.h"
 
@@ -38,7 +39,10 @@ struct engine_ops {
 	 * ones. *overrides (may be NULL) gets those of the service's overrides that still hold, for free(). */
 	int (*check_servers)(const struct store_view *view, const Fl__ClusterSpec *cluster, const Fl__Service *service,
 			     char **overrides, struct error *error);
-	/* The same of a secret's or config's text that is a template. */
+	/* What the transaction would do to the services with servers, for the history. 0 or -ENOMEM. */
+	int (*describe_change)(const struct store_view *view, const struct transaction *transaction, const char *caller,
+			       struct history_draft *draft);
+	/* As check_task, of a secret's or config's text that is a template. */
 	int (*check_template)(const char *text, struct error *error);
 	/* `Containers` of the node's own network "bridge", or of its docker_gwbridge, a new
 	 * reference; NULL: nobody knows. */

@@ -16,6 +16,7 @@ endforeach
 if cmocka_dep.found()
   subdir('checks')
   subdir('daemon')
+  subdir('engine/balancer')
   test('container_status', executable('test_container_status', 'engine/container/status_test.c',
     dependencies: [node_api_dep, unit_deps]))
   test('create_order', executable('test_create_order', 'engine/container/create_order_test.c',
@@ -152,7 +153,7 @@ if cmocka_dep.found()
   test('worker_alone', executable('test_worker_alone', 'worker/alone_test.c', link_whole: worker_bed,
     dependencies: [worker_dep, unit_deps],
     link_args: worker_bed_wraps + ['-Wl,--wrap=connect', '-Wl,--wrap=freeifaddrs', '-Wl,--wrap=getifaddrs']))
-  foreach name : ['mesh_file', 'faults', 'limits']
+  foreach name : ['mesh_file', 'faults', 'limits', 'bounds']
     test('static_' + name, executable('test_static_' + name, 'static' / name + '_test.c',
       dependencies: [mesh_file_dep, unit_deps]), timeout: 300)
   endforeach
