@@ -162,32 +162,46 @@ static int read_ring_size(const struct json_place *place, struct static_service 
 	return 0;
 }
 
-static int read_allowed(const struct json_place *place, struct static_service *service)
+static int read_ranges(const struct json_place *place, size_t count_min, struct access_range **ranges, uint32_t *count)
 {
-	int rc =
-	    json_place_list(place, 1, ACCESS_RANGES_MAX, sizeof(*service->allowed), &service->allowed, &service->allowed_count);
+	int rc = json_place_list(place, count_min, ACCESS_RANGES_MAX, sizeof(**ranges), ranges, count);
 
-	for (size_t i = 0; i < service->allowed_count && rc == 0; i++) {
+	for (size_t i = 0; i < *count && rc == 0; i++) {
 		const struct json_place item = json_place_item(place, i);
 		struct error error;
 		const char *text;
 
 		rc = json_place_string(&item, &text);
-		if (rc == 0 && access_range_parse(text, &service->allowed[i], &error))
+		if (rc == 0 && access_range_parse(text, &(*ranges)[i], &error))
 			rc = json_place_error(&item, -EINVAL, "%s", error.message);
 	}
+	return rc;
+}
+
+/* "deny" may be empty, so that a file can say that a cluster is to block nobody. */
+static int read_access(const struct json_place *place, struct static_service *service)
+{
+	const struct json_place allow = json_place_member(place, "allow");
+	const struct json_place deny = json_place_member(place, "deny");
+	int rc = 0;
+
+	if (json_place_given(&allow))
+		rc = read_ranges(&allow, 1, &service->allowed, &service->allowed_count);
+	if (rc == 0 && json_place_given(&deny))
+		rc = read_ranges(&deny, 0, &service->denied, &service->denied_count);
+	if (rc == 0 && mesh_service_admit(service))
+		rc = json_place_error(&deny, -ENOMEM, "out of memory");
 	return rc;
 }
 
 static int read_service(struct mesh_service_reader *reader, const struct json_place *place,
 			struct static_service *service)
 {
-	const char *keys[7 + SERVER_OPTIONS_MAX + BALANCING_OPTIONS_MAX] = {
-	    "name", "ports", "allow", "ring_size", "backends", reader->in_cluster ? "constraints" : NULL};
+	const char *keys[8 + SERVER_OPTIONS_MAX + BALANCING_OPTIONS_MAX] = {
+	    "name", "ports", "allow", "deny", "ring_size", "backends", reader->in_cluster ? "constraints" : NULL};
 	const struct json_place constraints = json_place_member(place, "constraints");
 	const struct json_place name = json_place_member(place, "name");
 	const struct json_place ports = json_place_member(place, "ports");
-	const struct json_place allow = json_place_member(place, "allow");
 	const struct json_place ring_size = json_place_member(place, "ring_size");
 	const struct json_place backends = json_place_member(place, "backends");
 	int rc;
@@ -206,8 +220,8 @@ static int read_service(struct mesh_service_reader *reader, const struct json_pl
 		rc = mesh_field_name(&name, service->name);
 	if (rc == 0)
 		rc = read_ports(&ports, service);
-	if (rc == 0 && json_place_given(&allow))
-		rc = read_allowed(&allow, service);
+	if (rc == 0)
+		rc = read_access(place, service);
 	if (rc == 0)
 		rc = mesh_balancing_read(place, &service->balancing);
 	if (rc == 0)

@@ -23,7 +23,9 @@ struct row {
 	enum form form;
 };
 
-static const struct row allow_row = {ACCESS_LABEL, "allow", LIST}; /* it applies to tasks too */
+/* These two apply to tasks too. */
+static const struct row allow_row = {ACCESS_LABEL, "allow", LIST};
+static const struct row deny_row = {ACCESS_DENY_LABEL, "deny", LIST};
 static const struct row ring_size_row = {LABEL("ring-size"), "ring_size", WORD};
 /* The first applies to tasks too. */
 static const struct row cluster_rows[] = {
@@ -291,6 +293,7 @@ json_t *servers_entry(const Fl__ServiceSpec *spec, struct error *error)
 	BALANCING_FOR_EACH (option)
 		read_row(row_of(option), spec->labels, spec->n_labels, entry);
 	read_row(allow_row, spec->labels, spec->n_labels, entry);
+	read_row(deny_row, spec->labels, spec->n_labels, entry);
 	read_row(ring_size_row, spec->labels, spec->n_labels, entry);
 	SERVER_OPTIONS_FOR_EACH (option)
 		read_row(row_of_server_option(option), spec->labels, spec->n_labels, entry);
@@ -407,6 +410,7 @@ void servers_write_labels(const json_t *entry, json_t *labels)
 	BALANCING_FOR_EACH (option)
 		write_row(row_of(option), entry, labels);
 	write_row(allow_row, entry, labels);
+	write_row(deny_row, json_array_size(json_object_get(entry, "deny")) ? entry : NULL, labels);
 	write_row(ring_size_row, entry, labels);
 	SERVER_OPTIONS_FOR_EACH (option)
 		write_row(row_of_server_option(option), entry, labels);

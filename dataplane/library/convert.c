@@ -353,8 +353,8 @@ void static_add_service(const struct mesh *mesh, const struct host *host, const 
 	    .port_count = from->port_count,
 	    .backends = backends,
 	    .backend_count = count,
-	    .allowed = from->allowed,
-	    .allowed_count = from->allowed_count,
+	    .allowed = from->denied_count ? from->admitted : from->allowed,
+	    .allowed_count = from->denied_count ? from->admitted_count : from->allowed_count,
 	    .balancing = from->balancing,
 	    .ring_size = from->ring_size,
 	};

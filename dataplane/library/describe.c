@@ -132,16 +132,22 @@ static const char *describe_options(const struct static_service *s, struct dp_pl
 	return line;
 }
 
+static const struct fairlead_range *list_ranges(const struct access_range *ranges, uint32_t count, struct dp_plan *room)
+{
+	struct fairlead_range *list = dp_plan_take(room, count, sizeof(*list));
+
+	for (uint32_t i = 0; list && i < count; i++)
+		list[i] = library_range_out(ranges[i]);
+	return list;
+}
+
 struct fairlead_service library_describe_service(const struct mesh *mesh, const struct static_service *s, struct dp_plan *room)
 {
 	struct fairlead_backend *backends = dp_plan_take(room, s->backend_count + 1, sizeof(*backends));
-	struct fairlead_range *allow = dp_plan_take(room, s->allowed_count, sizeof(*allow));
 	struct fairlead_port *ports = dp_plan_take(room, s->port_count, sizeof(*ports));
 
 	for (uint32_t i = 0; backends && i < s->backend_count; i++)
 		describe_backend(mesh, &s->backends[i], &backends[i]);
-	for (uint32_t i = 0; allow && i < s->allowed_count; i++)
-		allow[i] = library_range_out(s->allowed[i]);
 	for (uint32_t i = 0; ports && i < s->port_count; i++)
 		ports[i] = (struct fairlead_port){sizeof(*ports),       s->ports[i].published, s->ports[i].target,
 						  s->ports[i].protocol, s->ports[i].last,      0};
@@ -153,7 +159,7 @@ struct fairlead_service library_describe_service(const struct mesh *mesh, const 
 	    .backends = backends,
 	    .backend_count = s->backend_count,
 	    .options = describe_options(s, room),
-	    .allow = allow,
+	    .allow = list_ranges(s->allowed, s->allowed_count, room),
 	    .allow_count = s->allowed_count,
 	    .ring_size = s->ring_size,
 	    .forward = s->has_servers ? forward_of(s->forward) : 0,
@@ -164,5 +170,7 @@ struct fairlead_service library_describe_service(const struct mesh *mesh, const 
 	    .udp_timeout_s = s->server_options.udp_timeout_s,
 	    .flags = s->server_options.flags,
 	    .check = s->check_text,
+	    .deny = s->denied_count ? list_ranges(s->denied, s->denied_count, room) : NULL, /* older releases restore zeros */
+	    .deny_count = s->denied_count,
 	};
 }

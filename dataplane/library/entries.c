@@ -405,10 +405,12 @@ static int allocate_lists(const struct fairlead_service *s, struct static_servic
 	const int err = check_count(".ports", s->ports, s->port_count, LB_PORTS_MAX)
 			    ?: check_count(".backends", s->backends, s->backend_count, LB_SERVICE_BACKENDS_MAX - 1)
 			    ?: check_count(".allow", s->allow, s->allow_count, ACCESS_RANGES_MAX)
+			    ?: check_count(".deny", s->deny, s->deny_count, ACCESS_RANGES_MAX)
 			    ?: check_count(".sources", s->sources, s->source_count, LB_POOL_SOURCES_MAX)
 			    ?: allocate((void *)&to->ports, s->port_count, sizeof(*to->ports))
 			    ?: allocate((void *)&to->backends, s->backend_count, sizeof(*to->backends))
 			    ?: allocate((void *)&to->allowed, s->allow_count, sizeof(*to->allowed))
+			    ?: allocate((void *)&to->denied, s->deny_count, sizeof(*to->denied))
 			    ?: allocate((void *)&to->sources, s->source_count, sizeof(*to->sources))
 			    ?: allocate((void *)&to->owners, 1, sizeof(*to->owners));
 
@@ -418,6 +420,7 @@ static int allocate_lists(const struct fairlead_service *s, struct static_servic
 	to->port_count = (uint32_t)s->port_count;
 	to->backend_count = (uint32_t)s->backend_count;
 	to->allowed_count = (uint32_t)s->allow_count;
+	to->denied_count = (uint32_t)s->deny_count;
 	to->source_count = (uint32_t)s->source_count;
 	return s->port_count ? 0 : REFUSE(".ports: missing; a service publishes at least one port");
 }
@@ -433,6 +436,11 @@ static int read_lists(const struct fairlead_service *s, const struct mesh *mesh,
 	for (size_t i = 0; i < s->allow_count; i++)
 		if ((fault = library_range_in(&s->allow[i], &to->allowed[i])))
 			return REFUSE(".allow[%zu]: %s", i, fault);
+	for (size_t i = 0; i < s->deny_count; i++)
+		if ((fault = library_range_in(&s->deny[i], &to->denied[i])))
+			return REFUSE(".deny[%zu]: %s", i, fault);
+	if (mesh_service_admit(to))
+		return library_out_of_memory();
 	for (size_t i = 0; i < s->source_count; i++)
 		if ((err = read_address("", &s->sources[i], ANY_FAMILY, &to->sources[i])))
 			return library_within(err, ".sources[%zu]", i);

@@ -281,6 +281,10 @@ struct fairlead_service {
 	uint32_t tcp_timeout_s, udp_timeout_s; /* of its idle flows; 0: as in struct fairlead_settings */
 	uint64_t flags;                        /* enum fairlead_service_flags */
 	const char *check;                     /* with libfairlead-agent: the JSON object of health-checks.md; NULL: none */
+
+	/* All kinds of backends. */
+	const struct fairlead_range *deny; /* the clients that are blocked even if `allow` has them, also on open connections */
+	size_t deny_count;
 };
 
 /* Adds the service, or replaces the one with its name. Backends that stay keep their connections and counters. */

@@ -57,6 +57,19 @@ static void free_backends(struct static_backend *backends, uint32_t count)
 	free(backends);
 }
 
+int mesh_service_admit(struct static_service *s)
+{
+	size_t count;
+
+	if (!s->denied_count)
+		return 0;
+	if (access_subtract((struct access_list){s->allowed, s->allowed_count}, (struct access_list){s->denied, s->denied_count},
+			    &s->admitted, &count))
+		return -ENOMEM;
+	s->admitted_count = (uint32_t)count;
+	return 0;
+}
+
 void mesh_service_release(struct static_service *service)
 {
 	if (service->owners && --*service->owners)
@@ -64,6 +77,8 @@ void mesh_service_release(struct static_service *service)
 	free_backends(service->backends, service->backend_count);
 	free(service->ports);
 	free(service->allowed);
+	free(service->denied);
+	free(service->admitted);
 	free(service->sources);
 	free(service->check);
 	free(service->check_text);

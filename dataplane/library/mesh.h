@@ -94,8 +94,12 @@ struct static_service {
 	uint32_t ring_size; /* 0: by number of backends */
 	struct access_range *allowed;
 	uint32_t allowed_count; /* 0: all */
-	bool has_servers;       /* its backends, if any, are servers; the rest is for them */
-	uint8_t forward;        /* enum lb_forward, of the servers that name none */
+	struct access_range *denied;
+	uint32_t denied_count;
+	struct access_range *admitted; /* by mesh_service_admit, if any is denied */
+	uint32_t admitted_count;
+	bool has_servers; /* its backends, if any, are servers; the rest is for them */
+	uint8_t forward;  /* enum lb_forward, of the servers that name none */
 	struct ip_address *sources;
 	uint32_t source_count;
 	struct director_options server_options;
@@ -263,6 +267,8 @@ struct mesh *mesh_copy(const struct mesh *mesh);
 void mesh_service_release(struct static_service *service);
 void mesh_nodes_free(struct static_node *nodes, uint32_t count);
 void mesh_free(struct mesh *mesh);
+/* For a reader that has filled in `allowed` and `denied`. 0 or -ENOMEM. */
+int mesh_service_admit(struct static_service *service);
 
 /* NULL: there is none. port: the backend's own, or 0. */
 const struct static_service *mesh_find_service(const struct mesh *mesh, const char *name);

@@ -94,6 +94,13 @@ static void walk_names(struct walk *w, const struct fairlead_service *s)
 		walk_text(w, &ITEM(s->backends, i)->name);
 }
 
+/* Likewise for its shorter services. That release refuses one that denies clients, as it refuses any unknown field. */
+static void walk_denied(struct walk *w, const struct fairlead_service *s)
+{
+	if (s->size > offsetof(struct fairlead_service, deny))
+		WALK_ARRAY(w, s->deny, s->deny_count);
+}
+
 static void walk_record(struct walk *w, struct record *r)
 {
 	WALK_ARRAY(w, r->settings, 1);
@@ -113,6 +120,8 @@ static void walk_record(struct walk *w, struct record *r)
 		walk_service(w, ITEM(r->services, i));
 	for (size_t i = 0; r->services && i < r->service_count; i++)
 		walk_names(w, ITEM(r->services, i));
+	for (size_t i = 0; r->services && i < r->service_count; i++)
+		walk_denied(w, ITEM(r->services, i));
 }
 
 struct encoded {

@@ -167,9 +167,11 @@ static bool unshare_service(struct static_service *service)
 	own.ports = copy_of(own.ports, own.port_count, sizeof(*own.ports));
 	own.backends = copy_of(own.backends, own.backend_count, sizeof(*own.backends));
 	own.allowed = copy_of(own.allowed, own.allowed_count, sizeof(*own.allowed));
+	own.denied = copy_of(own.denied, own.denied_count, sizeof(*own.denied));
+	own.admitted = copy_of(own.admitted, own.admitted_count, sizeof(*own.admitted));
 	own.sources = copy_of(own.sources, own.source_count, sizeof(*own.sources));
 	own.owners = copy_of(&(uint32_t){1}, 1, sizeof(*own.owners));
-	if (!own.ports || !own.backends || !own.allowed || !own.sources || !own.owners) {
+	if (!own.ports || !own.backends || !own.allowed || !own.denied || !own.admitted || !own.sources || !own.owners) {
 		own.backend_count = 0;
 		mesh_service_release(&own);
 		return false;
@@ -290,13 +292,14 @@ static bool has_same_backends(const struct static_service *a, const struct stati
 static bool has_same_settings(const struct static_service *a, const struct static_service *b)
 {
 	return a->port_count == b->port_count && a->source_count == b->source_count && a->allowed_count == b->allowed_count &&
-	       a->ring_size == b->ring_size && a->has_servers == b->has_servers && a->forward == b->forward &&
-	       is_same_text(a->check_text, b->check_text) &&
+	       a->denied_count == b->denied_count && a->ring_size == b->ring_size && a->has_servers == b->has_servers &&
+	       a->forward == b->forward && is_same_text(a->check_text, b->check_text) &&
 	       !memcmp(&a->server_options, &b->server_options, sizeof(a->server_options)) &&
 	       !memcmp(&a->balancing, &b->balancing, sizeof(a->balancing)) &&
 	       !memcmp(a->ports, b->ports, a->port_count * sizeof(*a->ports)) &&
 	       !memcmp(a->sources, b->sources, a->source_count * sizeof(*a->sources)) &&
-	       !memcmp(a->allowed, b->allowed, a->allowed_count * sizeof(*a->allowed));
+	       !memcmp(a->allowed, b->allowed, a->allowed_count * sizeof(*a->allowed)) &&
+	       !memcmp(a->denied, b->denied, a->denied_count * sizeof(*a->denied));
 }
 
 void library_note_change(struct library_changes *changes, uint32_t index)

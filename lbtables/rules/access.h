@@ -6,7 +6,7 @@
  * against (struct lb_access). A client has to be let in by both:
  *
  *   the node's rules      the first that speaks of client, address and port decides; none: let in
- *   the service's list    of addresses; none: everybody
+ *   the service's list    of addresses; none: everybody. It is "allow" less "deny" (access_subtract)
  *
  * A rule's addresses are of one family. It matches in the other family only if it drops, and says "not" or
  * "from 0.0.0.0/0": a rule that was written for IPv4 lets no IPv6 client in.
@@ -22,7 +22,8 @@
 #include "lbtables/lb_types.h"
 
 enum {
-	ACCESS_RANGES_MAX = 4096, /* of a service's list */
+	ACCESS_RANGES_MAX = 4096,                    /* of a service's "allow", and of its "deny" */
+	ACCESS_ADMITTED_MAX = 2 * ACCESS_RANGES_MAX, /* of their difference in one family: each denied range may split another */
 	ACCESS_RULES_MAX = 4096,
 };
 
@@ -34,6 +35,17 @@ typedef unsigned __int128 access_address;
 struct access_range {
 	access_address first, last;
 };
+#define ACCESS_ALL_IPV4 ((struct access_range){0, UINT32_MAX})
+#define ACCESS_ALL_IPV6 ((struct access_range){ACCESS_IPV6_FIRST, ACCESS_IPV6_LAST})
+/* 0.0.0.0 is no client. A list of this range admits nobody, whereas an empty one admits everybody. */
+#define ACCESS_NOBODY ((struct access_range){0, 0})
+
+struct access_list {
+	const struct access_range *ranges;
+	size_t count;
+};
+/* The allowed clients, or without any all clients, less the denied ones. The caller frees *out, which is never empty. -ENOMEM. */
+int access_subtract(struct access_list allowed, struct access_list denied, struct access_range **out, size_t *count);
 
 struct access_rule {
 	struct access_range from;
@@ -75,6 +87,11 @@ int access_compile(const struct access_rules *rules, const struct access_range *
 
 /* "192.0.2.7", "10.0.0.0/8", "192.0.2.1-192.0.2.9", or the same in IPv6. -EINVAL and what is wrong with the text. */
 int access_range_parse(const char *text, struct access_range *out, struct error *error);
+/* The shortest such text. Equal ranges have equal texts. */
+struct access_range_text {
+	char text[2 * INET6_ADDRSTRLEN];
+};
+struct access_range_text access_range_text(struct access_range range);
 /* A service's label: such texts with commas between them, one at least. The caller frees *out. */
 int access_list_parse(const char *text, struct access_range **out, size_t *count,
 		      struct error *error);
@@ -101,7 +118,8 @@ bool access_wire_is_valid(const struct access_wire *wire);
 size_t access_wire_count(const struct access_wire *wire);
 struct access_range access_wire_range(const struct access_wire *wire, size_t i);
 
-/* The label that holds a service's list. */
+/* The labels that hold a service's lists. */
 #define ACCESS_PREFIX "fairlead."
 #define ACCESS_LABEL  ACCESS_PREFIX "allow"
+#define ACCESS_DENY_LABEL ACCESS_PREFIX "deny"
 #endif

@@ -103,6 +103,40 @@ int access_range_parse(const char *text, struct access_range *out, struct error 
 	return 0;
 }
 
+static struct ip_address_text address_text(access_address number, bool is_ipv6)
+{
+	struct ip_address_text made;
+	uint8_t bytes[16];
+
+	for (int i = is_ipv6 ? 15 : 3; i >= 0; i--) {
+		bytes[i] = (uint8_t)number;
+		number >>= 8;
+	}
+	inet_ntop(is_ipv6 ? AF_INET6 : AF_INET, bytes, made.text, sizeof(made.text));
+	return made;
+}
+
+struct access_range_text access_range_text(struct access_range range)
+{
+	const bool is_ipv6 = range.last >= ACCESS_IPV6_FIRST;
+	const bool was_clipped = range.first == ACCESS_IPV6_FIRST && range.last >= 2 * ACCESS_IPV6_FIRST; /* by the parser */
+	const access_address first = was_clipped ? 0 : range.first;
+	const access_address others = first ^ range.last;
+	const bool is_prefix = !(others & (others + 1)) && !(first & others);
+	const int length =
+	    (is_ipv6 ? 128 : 32) - __builtin_popcountll((uint64_t)others) - __builtin_popcountll((uint64_t)(others >> 64));
+	struct access_range_text made;
+
+	if (!others)
+		snprintf(made.text, sizeof(made.text), "%s", address_text(first, is_ipv6).text);
+	else if (is_prefix)
+		snprintf(made.text, sizeof(made.text), "%s/%hhu", address_text(first, is_ipv6).text, (unsigned char)length);
+	else
+		snprintf(made.text, sizeof(made.text), "%s-%s", address_text(first, is_ipv6).text,
+			 address_text(range.last, is_ipv6).text);
+	return made;
+}
+
 int access_list_parse(const char *text, struct access_range **out, size_t *count,
 		      struct error *error)
 {

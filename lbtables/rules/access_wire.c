@@ -55,8 +55,8 @@ struct access_range access_wire_range(const struct access_wire *wire, size_t i)
 
 bool access_wire_is_valid(const struct access_wire *wire)
 {
-	if (wire->ipv4_count % 2 || wire->ipv6_count % 4 || wire->ipv4_count / 2 > ACCESS_RANGES_MAX ||
-	    wire->ipv6_count / 4 > ACCESS_RANGES_MAX)
+	if (wire->ipv4_count % 2 || wire->ipv6_count % 4 || wire->ipv4_count / 2 > ACCESS_ADMITTED_MAX ||
+	    wire->ipv6_count / 4 > ACCESS_ADMITTED_MAX)
 		return false;
 	for (size_t i = 0; i < access_wire_count(wire); i++) {
 		const struct access_range range = access_wire_range(wire, i);

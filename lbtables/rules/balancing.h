@@ -21,7 +21,7 @@
 
 enum {
 	/* What this build's nodes report. Raise it with each release that adds an option or a value. */
-	BALANCING_LEVEL = 8,
+	BALANCING_LEVEL = 9,
 	BALANCING_IPV6_LEVEL = 2, /* families, and IPv6 in the other options' values */
 	BALANCING_EJECT_LEVEL = 3,
 	BALANCING_ROUTE_ALWAYS_LEVEL = 4,
@@ -31,6 +31,7 @@ enum {
 	BALANCING_NO_REPLY_LEVEL = 6,
 	BALANCING_RETRIES_LEVEL = 7,
 	BALANCING_LOG_LEVEL = 8,
+	BALANCING_DENY_LEVEL = 9,
 	BALANCING_OPTIONS_MAX = 16,
 	BALANCING_ADDRESSES_MAX = 8,
 	BALANCING_NAME_SIZE = 64,

@@ -12,6 +12,7 @@ STRICT_CHECK = {"type": "tcp", "send": HEALTH.decode(), "expect": "well", "inter
                 "retry_interval": "500ms", "fall": 3, "rise": 1}
 MILD_CHECK = {"type": "tcp", "interval": "3s", "fall": 100, "rise": 1}  # must not do the work of an ejection
 ALLOWED = [*map(str, network.CLIENTS.values()), "10.99.0.0/24", twin("10.99.0.0") + "/64"]
+DENIED = [network.denied_client(family) for family in network.CLIENTS]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -38,6 +39,7 @@ KEYS = {
     "families": Key(probes.answers_in_ipv6, awaits="none"),
     "announce": Key(probes.answers, "arp", "arp", awaits="none"),
     "allow": Key(probes.outsider_is_ignored, ALLOWED, ALLOWED),
+    "deny": Key(probes.denied_client_is_ignored, DENIED, DENIED),
     "scheduler": Key(probes.backends_keep_level, "wrr", "wrr"),
     "scheduler=wlc": Key(probes.backends_keep_level),
     "scheduler=fo": Key(probes.only_a_serves, awaits="any"),

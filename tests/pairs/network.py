@@ -24,7 +24,7 @@ FLOATING_OF_NODES = ("10.99.0.221", "10.99.0.222", "10.99.0.223")  # for service
 OWN = ("10.99.0.31", "10.99.0.32", "10.99.0.33")  # a second address of each node, which `vips` lists as if keepalived had brought it
 FREE = tuple(f"10.99.0.{number}" for number in range(100, 200))
 CLIENTS = {"ipv4": ipaddress.ip_network("198.18.0.0/16"), "ipv6": ipaddress.ip_network("2001:db8:c::/48")}
-CLIENT_NUMBERS = range(4, 65535)  # the router sends clients 1 to 3 to the node of that number
+CLIENT_NUMBERS = range(4, 65534)  # the router sends clients 1 to 3 to the node of that number
 NAT_TABLE = 101
 # Such a client gets past its node only by the data plane.
 NO_ROUTING = "table inet lab {{ chain routed {{ type filter hook forward priority 0; ip saddr {ipv4} drop; ip6 saddr {ipv6} drop; }}; }}"
@@ -37,6 +37,10 @@ def in_family(family, address):
 def client_address(family, number):
     """In IPv6 each has its own /64."""
     return str(CLIENTS[family][number << 64 | 1 if family == "ipv6" else number])
+
+
+def denied_client(family):
+    return client_address(family, CLIENT_NUMBERS.stop)
 
 
 def server_name(label, family):

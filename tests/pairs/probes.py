@@ -64,6 +64,10 @@ async def outsider_is_ignored(service):
     return not await service.count_connected([service.dial(client=service.at(service.site.lab.client.ip))])
 
 
+async def denied_client_is_ignored(service):
+    return not await service.count_connected([service.dial(client=network.denied_client(service.family))])
+
+
 async def burst_is_cut(service):
     client = service.new_client()
     burst = [service.dial(client=client) for _ in range(40)]

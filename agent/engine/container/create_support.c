@@ -173,11 +173,11 @@ static int check_labels(const json_t *labels, struct error *error)
 			return error_set(error, -EINVAL,
 					 "label %.100s: labels that begin with %s are of services",
 					 key, theirs);
-		if (!strcmp(key, "fairlead.allow"))
+		if (!strcmp(key, "fairlead.allow") || !strcmp(key, "fairlead.deny"))
 			return error_set(error, -EINVAL,
-					 "label fairlead.allow is for services. Who may reach the "
-					 "ports of other "
-					 "containers is said in the node's access.rules");
+					 "label %s is for services. Who may reach the ports of other "
+					 "containers is said in the node's access.rules",
+					 key);
 	}
 	return 0;
 }

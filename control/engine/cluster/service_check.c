@@ -369,48 +369,58 @@ static bool lacks_comma(const char *list)
 	return false;
 }
 
-/* Labels of ours mean something: one with a slip in its name, or in the wrong place, would leave a port open. */
-static int check_labels(const Fl__ServiceSpec *spec, struct error *problem)
+static bool is_access_label(const char *key)
 {
-	const Fl__ContainerSpec *container = spec->task_template->container_spec;
-	const Fl__EndpointSpec *endpoint = spec->endpoint_spec;
-	const char *allow = NULL;
+	return strcmp(key, ACCESS_LABEL) == 0 || strcmp(key, ACCESS_DENY_LABEL) == 0;
+}
+
+static int check_access_label(const Fl__KeyValue *label, const Fl__EndpointSpec *endpoint, struct error *problem)
+{
+	const char *list = label->value ? label->value : "";
 	struct access_range *ranges;
 	struct error error = {0};
 	size_t count;
 
+	if (access_list_parse(list, &ranges, &count, &error))
+		return INVALID("label %s: %s; it is a list like 10.0.0.0/8,192.0.2.7", label->key, error.message);
+	free(ranges);
+	if (lacks_comma(list))
+		return INVALID("label %s: only a comma may follow an address; it is a list like 10.0.0.0/8,192.0.2.7", label->key);
+	for (size_t i = 0; endpoint && i < endpoint->n_ports; i++)
+		if (endpoint->ports[i]->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__HOST)
+			return INVALID("label %s does not hold for port %u, which is published "
+				       "with mode=host: publish it with mode=ingress, or leave the label "
+				       "out and say so in each node's access rules",
+				       label->key, endpoint->ports[i]->published_port);
+	return 0;
+}
+
+/* Labels of ours mean something: one with a slip in its name, or in the wrong place, would leave a port open. */
+static int check_labels(const Fl__ServiceSpec *spec, struct error *problem)
+{
+	const Fl__ContainerSpec *container = spec->task_template->container_spec;
+
 	for (size_t i = 0; container && i < container->n_labels; i++)
-		if (strcmp(container->labels[i]->key, ACCESS_LABEL) == 0)
-			return INVALID(ACCESS_LABEL " is a label of the service, not of its containers: "
-				       "use --label, or deploy.labels in a Compose file");
+		if (is_access_label(container->labels[i]->key))
+			return INVALID("%s is a label of the service, not of its containers: "
+				       "use --label, or deploy.labels in a Compose file",
+				       container->labels[i]->key);
 	for (size_t i = 0; i < spec->n_labels; i++) {
 		const Fl__KeyValue *label = spec->labels[i];
 
-		if (strcmp(label->key, ACCESS_LABEL) == 0)
-			allow = label->value ? label->value : "";
-		else if (strncmp(label->key, ACCESS_PREFIX, strlen(ACCESS_PREFIX)) == 0 &&
-			 strcmp(label->key, STOP_DELAY_LABEL) != 0 && strncmp(label->key, SCALE_LABEL, strlen(SCALE_LABEL)) != 0 &&
-			 strncmp(label->key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) != 0)
+		if (is_access_label(label->key)) {
+			if (check_access_label(label, spec->endpoint_spec, problem))
+				return -EINVAL;
+		} else if (strncmp(label->key, ACCESS_PREFIX, strlen(ACCESS_PREFIX)) == 0 &&
+			   strcmp(label->key, STOP_DELAY_LABEL) != 0 &&
+			   strncmp(label->key, SCALE_LABEL, strlen(SCALE_LABEL)) != 0 &&
+			   strncmp(label->key, BALANCING_LABEL_PREFIX, strlen(BALANCING_LABEL_PREFIX)) != 0) {
 			return INVALID("label %.64s: of those that begin with " ACCESS_PREFIX " only " ACCESS_LABEL
-				       ", " STOP_DELAY_LABEL ", " SCALE_LABEL "* and " BALANCING_LABEL_PREFIX "* are known",
+				       ", " ACCESS_DENY_LABEL ", " STOP_DELAY_LABEL ", " SCALE_LABEL "* and " BALANCING_LABEL_PREFIX
+				       "* are known",
 				       label->key);
+		}
 	}
-	if (!allow)
-		return 0;
-	if (access_list_parse(allow, &ranges, &count, &error))
-		return INVALID("label " ACCESS_LABEL ": %s; it is a list like 10.0.0.0/8,192.0.2.7",
-			       error.message);
-	free(ranges);
-	if (lacks_comma(allow))
-		return INVALID("label " ACCESS_LABEL
-			       ": only a comma may follow an address; it is a "
-			       "list like 10.0.0.0/8,192.0.2.7");
-	for (size_t i = 0; endpoint && i < endpoint->n_ports; i++)
-		if (endpoint->ports[i]->publish_mode == FL__PORT_CONFIG__PUBLISH_MODE__HOST)
-			return INVALID("label " ACCESS_LABEL " does not hold for port %u, which is published "
-				       "with mode=host: publish it with mode=ingress, or leave the label "
-				       "out and say so in each node's access rules",
-				       endpoint->ports[i]->published_port);
 	return 0;
 }
 

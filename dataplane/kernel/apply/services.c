@@ -314,11 +314,10 @@ int services_set(const struct services_writer *w, const struct dp_mesh *mesh, st
 				  "service %s: its backends or its ring contradict themselves",
 				  mesh->services[i].name);
 		else if (err == -E2BIG)
-			error_set(
-			    error, err,
-			    "service %s: the rules on who may reach its ports do not fit into the "
-			    "tables; name fewer addresses",
-			    mesh->services[i].name);
+			error_set(error, err,
+				  "service %s: the rules on who may reach its ports do not fit into the "
+				  "tables, which have %d rows for all services; name fewer addresses",
+				  mesh->services[i].name, LB_ACCESS_ROWS);
 		else if (err == -EMLINK)
 			error_set(error, err,
 				  "service %s: its addresses do not fit into the tables; publish fewer "

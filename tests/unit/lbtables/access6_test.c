@@ -342,6 +342,130 @@ static void test_first_match(void **state)
 	}
 }
 
+enum { DRAWN_MAX = 40 };
+
+/* Near the ends of both families, where ranges often touch and a sum may overflow. */
+static struct access_range draw_range(uint64_t *seed)
+{
+	enum { SPAN = 24 };
+	const access_address bases[] = {0, UINT32_MAX - SPAN + 1, ACCESS_IPV6_FIRST, ACCESS_IPV6_LAST - SPAN + 1};
+	const uint32_t base = bed_below(seed, 4);
+	const uint32_t other = bed_below(seed, 8) ? base : base ^ 1;
+	const access_address a = bases[base] + bed_below(seed, SPAN);
+	const access_address b = bed_below(seed, 3) ? bases[other] + bed_below(seed, SPAN) : a;
+
+	return a < b ? (struct access_range){a, b} : (struct access_range){b, a};
+}
+
+static struct access_list draw_list(uint64_t *seed, struct access_range *ranges)
+{
+	const size_t count = bed_below(seed, bed_below(seed, 4) ? 5 : DRAWN_MAX);
+
+	for (size_t i = 0; i < count; i++)
+		ranges[i] = draw_range(seed);
+	return (struct access_list){ranges, count};
+}
+
+static bool has(struct access_list list, access_address client)
+{
+	for (size_t i = 0; i < list.count; i++)
+		if (list.ranges[i].first <= client && client <= list.ranges[i].last)
+			return true;
+	return false;
+}
+
+static void check_difference_at(struct access_list allowed, struct access_list denied, struct access_list rest,
+				struct access_list edges)
+{
+	for (const struct access_range *r = edges.ranges; r < edges.ranges + edges.count; r++) {
+		const access_address clients[] = {r->first - 1, r->first, r->last, r->last + 1};
+
+		for (size_t i = 0; i < 4; i++) {
+			const access_address client = clients[i];
+			const bool is_client = (client && client <= UINT32_MAX) || client >= ACCESS_IPV6_FIRST;
+
+			if (is_client)
+				assert_int_equal(has(rest, client),
+						 (!allowed.count || has(allowed, client)) && !has(denied, client));
+		}
+	}
+}
+
+static void test_deny_is_subtracted(void **state)
+{
+	uint64_t seed = bed_seed("subtract");
+	unsigned int empty = 0;
+
+	(void)state;
+	for (int round = 0; round < 20000; round++) {
+		struct access_range some[DRAWN_MAX], others[DRAWN_MAX], *ranges;
+		const struct access_list allowed = draw_list(&seed, some), denied = draw_list(&seed, others);
+		struct access_list rest;
+		struct access_wire wire;
+
+		assert_int_equal(access_subtract(allowed, denied, &ranges, &rest.count), 0);
+		rest.ranges = ranges;
+		assert_true(rest.count > 0); /* none would mean all */
+		empty += rest.count == 1 && !ranges->last;
+		check_difference_at(allowed, denied, rest, allowed);
+		check_difference_at(allowed, denied, rest, denied);
+		check_difference_at(allowed, denied, rest, rest);
+		assert_int_equal(access_wire_make(ranges, rest.count, &wire), 0);
+		assert_true(access_wire_is_valid(&wire));
+		access_wire_free(&wire);
+		free(ranges);
+	}
+	assert_true(empty > 100);
+}
+
+static void test_the_longest_lists_reach_the_nodes(void **state)
+{
+	static struct access_range allowed[ACCESS_RANGES_MAX], denied[ACCESS_RANGES_MAX];
+	struct access_range *ranges;
+	struct access_wire wire;
+	size_t count;
+
+	(void)state;
+	for (access_address i = 0; i < ACCESS_RANGES_MAX; i++) {
+		allowed[i] = (struct access_range){ACCESS_IPV6_FIRST + 8 * i, ACCESS_IPV6_FIRST + 8 * i + 2};
+		denied[i] = (struct access_range){allowed[i].first + 1, allowed[i].first + 1};
+	}
+	assert_int_equal(access_subtract((struct access_list){allowed, ACCESS_RANGES_MAX},
+					 (struct access_list){denied, ACCESS_RANGES_MAX}, &ranges, &count),
+			 0);
+	assert_int_equal(count, ACCESS_ADMITTED_MAX);
+	assert_int_equal(access_wire_make(ranges, count, &wire), 0);
+	assert_true(access_wire_is_valid(&wire));
+	access_wire_free(&wire);
+	free(ranges);
+}
+
+static void test_a_range_as_text(void **state)
+{
+	static const char *const texts[][2] = {{"192.0.2.7/32", "192.0.2.7"},
+					       {"192.0.2.7/24", "192.0.2.0/24"},
+					       {"10.0.0.0-10.255.255.255", "10.0.0.0/8"},
+					       {"10.0.0.1-10.0.0.2", "10.0.0.1-10.0.0.2"},
+					       {"1.2.3.4/0", "0.0.0.0/0"},
+					       {"2001:DB8:0::1", "2001:db8::1"},
+					       {"2001:db8::1/48", "2001:db8::/48"},
+					       {"::/0", "::/0"}};
+	uint64_t seed = bed_seed("range_text");
+	struct access_range read;
+
+	(void)state;
+	for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+		assert_int_equal(access_range_parse(texts[i][0], &read, NULL), 0);
+		assert_string_equal(access_range_text(read).text, texts[i][1]);
+	}
+	for (int round = 0; round < 5000; round++) {
+		const struct access_range range = draw_range(&seed);
+
+		assert_int_equal(access_range_parse(access_range_text(range).text, &read, NULL), 0);
+		assert_memory_equal(&read, &range, sizeof(range));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -350,6 +474,9 @@ int main(void)
 	    cmocka_unit_test(test_each_family_has_eight_addresses),
 	    cmocka_unit_test(test_the_list_on_the_wire),
 	    cmocka_unit_test(test_first_match),
+	    cmocka_unit_test(test_deny_is_subtracted),
+	    cmocka_unit_test(test_the_longest_lists_reach_the_nodes),
+	    cmocka_unit_test(test_a_range_as_text),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -180,6 +180,31 @@ static void commit_of_9bc188d2_comes_back(void **state)
 	assert_string_equal(all[1].check, "{\"port\":9}");
 }
 
+static bool is_forwarded(const char *client)
+{
+	const struct fairlead_packet packet = {sizeof(packet), address(client), address("10.0.0.1"), 4000, .destination_port = 80};
+	struct fairlead_trace_result result = {.size = sizeof(result)};
+
+	WORKS(fairlead_trace(lb, &packet, &result));
+	return result.decision == FAIRLEAD_DECISION_FORWARD;
+}
+
+static void denied_clients_stay_out(void **state)
+{
+	const struct fairlead_backend one = server(1, 1), two = server(2, 1);
+	const struct fairlead_port port = {.size = sizeof(port), .published = 80};
+	struct fairlead_range denied;
+	const struct fairlead_service service = {sizeof(service), "a", &port, 1, &one, 1, .deny = &denied, .deny_count = 1};
+
+	(void)state;
+	WORKS(fairlead_range_parse("198.51.100.2", &denied) ?: fairlead_service_set(lb, &service) ?: fairlead_commit(lb));
+	WORKS(fairlead_range_parse("198.51.100.1", &denied) ?: fairlead_service_set(lb, &service) ?: fairlead_commit(lb));
+	assert_true(!is_forwarded("198.51.100.1") && is_forwarded("198.51.100.2"));
+	WORKS(fairlead_backend_set(lb, "a", &two) ?: fairlead_commit(lb));
+	restart();
+	assert_true(!is_forwarded("198.51.100.1") && is_forwarded("198.51.100.2"));
+}
+
 static void servers_by_name(void **state)
 {
 	struct fairlead_backend all[3] = {{.size = sizeof(*all), .name = "Pool.test"}, server(9, 1)};
@@ -437,6 +462,7 @@ int main(int argc, char **argv)
 					   TEST(helper_does_not_keep_the_lock),
 					   TEST(commit_of_9bc188d2_comes_back),
 					   TEST(servers_by_name),
+					   TEST(denied_clients_stay_out),
 					   TEST(options_of_servers_as_text),
 					   TEST(read_only_sysctls)};
 

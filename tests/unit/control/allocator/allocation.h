@@ -20,6 +20,7 @@ struct test_service {
 	/* "8000:80" ingress, ":80" of the allocator's choice, "h8000:80" host mode, "u53:53" UDP */
 	const char *ports;
 	const char *allow; /* label fairlead.allow */
+	const char *deny;  /* label fairlead.deny */
 	const char *balancing; /* labels fairlead.lb.*: "canary-of=web share=10%" */
 	const char *hostname;
 	bool dnsrr, bare; /* bare: without an endpoint spec */
@@ -167,6 +168,7 @@ static inline void put_service(struct cluster *c, struct test_service from)
 	split_list(&network_words, from.networks);
 	allow.key = t("fairlead.allow");
 	allow.value = t(from.allow ? from.allow : "");
+	add_labels(&labels, "fairlead.deny=", from.deny);
 	add_labels(&labels, "fairlead.lb.", from.balancing);
 	spec.labels = labels.list;
 	spec.n_labels = labels.count;

@@ -193,6 +193,30 @@ static void test_who_may_reach_it(void **state)
 	assert_string_equal(allowed("web"), "c0000207-c0000207");
 }
 
+static void test_who_is_denied(void **state)
+{
+	static const struct {
+		const char *allow, *deny, *told;
+	} rows[] = {
+	    {NULL, "192.0.2.7", "00000000-c0000206 c0000208-ffffffff"},
+	    {"10.0.0.0/8", "10.128.0.0/9,192.0.2.7", "0a000000-0a7fffff"},
+	    {"10.0.0.0/8", "10.0.0.0/7", "00000000-00000000"},
+	    {NULL, "0.0.0.0/0,::/0", "00000000-00000000"},
+	    {NULL, "office", "00000000-00000000"},
+	    {NULL, NULL, "all"},
+	};
+
+	(void)state;
+	run_task("a", "n1");
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		put_service(c,
+			    (struct test_service){.id = "web", .ports = "8000:80", .allow = rows[i].allow, .deny = rows[i].deny});
+		cluster_run(c);
+		backends("web");
+		assert_string_equal(allowed("web"), rows[i].told);
+	}
+}
+
 static void test_suspects(void **state)
 {
 	(void)state;
@@ -531,6 +555,7 @@ int main(void)
 	    MESH_TEST(test_ports_change),
 	    MESH_TEST(test_ports_that_are_left),
 	    MESH_TEST(test_who_may_reach_it),
+	    MESH_TEST(test_who_is_denied),
 	    MESH_TEST(test_suspects),
 	    MESH_TEST(test_changes_are_small),
 	    MESH_TEST(test_new_leader_knows),

@@ -172,6 +172,10 @@ static void values_are_refused_when_staged(void **state)
 	service.port_count = service.allow_count = 1;
 	service.allow = &range;
 	FAILS(fairlead_service_set(lb, &service), EINVAL, ".allow[0]: needs two addresses");
+	service.allow_count = 0;
+	service.deny = &range;
+	service.deny_count = 1;
+	FAILS(fairlead_service_set(lb, &service), EINVAL, ".deny[0]: needs two addresses");
 	FAILS(fairlead_service_remove(lb, "web"), ENOENT, "no staged service");
 	FAILS(fairlead_settings_set(lb, &(struct fairlead_settings){.size = sizeof(struct fairlead_settings), .vni = 1 << 24}),
 	      EINVAL, "settings.vni");
