@@ -12,39 +12,7 @@ static bool is_list(const char *key)
 	return !strcmp(key, "services") || !strcmp(key, "backends");
 }
 
-struct difference {
-	json_t *lines;
-	bool hides_secrets;
-};
-
-static void hide_in_check(json_t *check) /* NOLINT(misc-no-recursion): two levels */
-{
-	static const char *const keys[] = {"headers",   "send",        "send_hex",  "command",
-					   "notify_up", "notify_down", "quorum_up", "quorum_down"};
-	const char *path = json_text(check, "path");
-	json_t *further;
-	size_t i;
-
-	for (i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-		if (json_object_get(check, keys[i]))
-			json_object_set_new(check, keys[i], json_string("(hidden)"));
-	if (path && strchr(path, '?'))
-		json_object_set_new(check, "path", json_sprintf("%.*s?(hidden)", (int)strcspn(path, "?"), path));
-	json_array_foreach (json_object_get(check, "also"), i, further)
-		hide_in_check(further);
-}
-
-/* For free(). NULL: there is no value. */
-static char *text_of(const struct difference *d, const char *key, const json_t *value)
-{
-	AUTO_JSON json_t *copy = json_deep_copy(value);
-
-	if (d->hides_secrets && !strcmp(key, "check"))
-		hide_in_check(copy);
-	return json_dumps(copy, JSON_ENCODE_ANY);
-}
-
-static void compare_keys(const struct difference *d, const char *place, json_t *before, json_t *after)
+static void compare_keys(json_t *lines, const char *place, json_t *before, json_t *after)
 {
 	AUTO_JSON json_t *keys = json_copy(before),
 			 *defaults = json_pack("{si ss ss}", "weight", 1, "state", "active", "scheduler", "mh");
@@ -59,12 +27,12 @@ static void compare_keys(const struct difference *d, const char *place, json_t *
 
 		if (is_list(key) || json_equal(was, is))
 			continue;
-		from = text_of(d, key, was);
-		to = text_of(d, key, is);
+		from = json_dumps(was, JSON_ENCODE_ANY);
+		to = json_dumps(is, JSON_ENCODE_ANY);
 		if (!strcmp(key, "key") || !strcmp(key, "sync_key")) /* secrets */
-			json_array_append_new(d->lines, json_sprintf("~ %s", key));
+			json_array_append_new(lines, json_sprintf("~ %s", key));
 		else
-			json_array_append_new(d->lines, json_sprintf("~ %s%s: %s -> %s", place, key, from ?: "none", to ?: "none"));
+			json_array_append_new(lines, json_sprintf("~ %s%s: %s -> %s", place, key, from ?: "none", to ?: "none"));
 	}
 }
 
@@ -108,45 +76,36 @@ static bool has_same_order(json_t *were, json_t *are)
 	return true;
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): three levels */
-static void compare(const struct difference *d, const char *place, json_t *before, json_t *after)
+static void compare(json_t *lines, const char *place, json_t *before, json_t *after) /* NOLINT(misc-no-recursion): three levels */
 {
 	AUTO_JSON json_t *were = index_of(before), *are = index_of(after);
 	const char *name;
 	json_t *item;
 
 	if (before)
-		compare_keys(d, place, before, after);
+		compare_keys(lines, place, before, after);
 	if (json_object_get(after, "backends") && !has_same_order(were, are))
-		json_array_append_new(d->lines, json_sprintf("~ %sthe order of the backends", place));
+		json_array_append_new(lines, json_sprintf("~ %sthe order of the backends", place));
 	json_object_foreach (were, name, item)
 		if (!json_object_get(are, name))
-			json_array_append_new(d->lines, json_sprintf("- %s%s", place, name));
+			json_array_append_new(lines, json_sprintf("- %s%s", place, name));
 	json_object_foreach (are, name, item) {
 		char inner[512];
 
 		if (!json_object_get(were, name))
-			json_array_append_new(d->lines, json_sprintf("+ %s%s", place, name));
+			json_array_append_new(lines, json_sprintf("+ %s%s", place, name));
 		snprintf(inner, sizeof(inner), "%s%s: ", place, name);
 		if (!json_equal(json_object_get(were, name), item))
-			compare(d, inner, json_object_get(were, name), item);
+			compare(lines, inner, json_object_get(were, name), item);
 	}
 }
 
 json_t *mesh_difference(json_t *before, json_t *after)
 {
-	const struct difference d = {.lines = json_array()};
+	json_t *lines = json_array();
 
-	compare(&d, "", before, after);
-	return d.lines;
-}
-
-json_t *mesh_difference_public(json_t *before, json_t *after)
-{
-	const struct difference d = {.lines = json_array(), .hides_secrets = true};
-
-	compare(&d, "", before, after);
-	return d.lines;
+	compare(lines, "", before, after);
+	return lines;
 }
 
 static void print_object(json_t *object, int indent, FILE *out) /* NOLINT(misc-no-recursion): two levels */

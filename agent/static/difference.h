@@ -7,8 +7,6 @@
 
 /* Between two valid mesh files: a new array of lines that begin with "+", "-" or "~". The order of services is none. */
 json_t *mesh_difference(json_t *before, json_t *after);
-/* The same for readers who may see no secret: it hides what a check sends or runs. */
-json_t *mesh_difference_public(json_t *before, json_t *after);
 /* With a line for each key of a service, and for each backend. */
 void mesh_print(json_t *file, FILE *out);
 #endif

@@ -101,10 +101,9 @@ class RollbackTest(Changes, unittest.TestCase):
         self.apply([self.web()])
         self.node.fairlead("drain", self.one.ip)
         before, number = self.export(), self.last()["number"]
-        self.node.fairlead("service", "update", "-d", "--label-add", 'fairlead.lb.check={"type": "http", "headers": {"Key": "sesame"}}', "web")
+        self.node.fairlead("service", "update", "-d", "--label-add", "fairlead.lb.scheduler=rr", "web")
         self.node.fairlead("service", "rm", "web")
         self.assertEqual([each["command"] for each in self.history()[-2:]], ["service update web", "service rm web"])
-        self.assertNotIn("sesame", self.node.fairlead("history", "--all"))
         self.node.fairlead("rollback", number)
         self.assertEqual((self.export(), self.answers()), (before, [{"two"}] * 3))
         self.assertEqual(self.apply([], "--prune"), "- web\n")

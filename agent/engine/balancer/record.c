@@ -139,7 +139,7 @@ json_t *record_undo(const Fl__HistoryRecord *record)
 static int make_record(const struct sides *sides, const json_t *undo, const struct record_origin *origin,
 		       struct history_draft *draft)
 {
-	AUTO_JSON json_t *was = file_of(sides->before), *is = file_of(sides->after), *lines = mesh_difference_public(was, is);
+	AUTO_JSON json_t *was = file_of(sides->before), *is = file_of(sides->after), *lines = mesh_difference(was, is);
 	char texts[HISTORY_LINES_MAX][HISTORY_LINE_BYTES_MAX], *kept[HISTORY_LINES_MAX];
 	char caller[HISTORY_LINE_BYTES_MAX], command[HISTORY_LINE_BYTES_MAX];
 	Fl__HistoryRecord record = FL__HISTORY_RECORD__INIT;

@@ -21,6 +21,7 @@ int record_mark(struct history_draft *draft, uint64_t mark);
 
 /* A new reference to its undo (facts.h). NULL: it has none, or there is no memory. */
 json_t *record_undo(const Fl__HistoryRecord *record);
-/* The answer to GET /fairlead/history. all: also the older changes that a rollback can still return to. */
+/* The answer to GET /fairlead/history. all: also the older changes that a rollback can still return to.
+ * The lines may hold a check's secrets, which the API's gate hides from a reader (control/api/redact.h). */
 json_t *record_list(const struct store_view *view, bool all);
 #endif

@@ -2,6 +2,7 @@
 /* What the history keeps, shows and costs. */
 #include <time.h>
 
+#include "control/api/redact.h"
 #include "tests/unit/agent/engine/balancer/bed.h"
 
 static json_t *web(int target, json_t *backends)
@@ -85,7 +86,7 @@ static void old_applies_are_out_of_reach(void **state)
 	assert_export(bed, web(10, json_array()));
 }
 
-static void checks_show_no_secret(void **state)
+static void reader_sees_no_secret(void **state)
 {
 	static const char *const checks[] = {
 	    "{\"type\": \"http\", \"headers\": {\"Authorization\": \"sesame\"}, \"path\": \"/up?token=sesame\"}",
@@ -94,7 +95,7 @@ static void checks_show_no_secret(void **state)
 	    "{\"type\": \"tcp\", \"also\": [{\"type\": \"command\", \"command\": [\"/bin/ask\", \"sesame\"]}]}",
 	};
 	struct bed *bed = *state;
-	AUTO_JSON json_t *list = NULL;
+	AUTO_JSON json_t *list = NULL, *shown = NULL;
 	AUTO_FREE char *text = NULL;
 
 	bed_apply(bed, web(80, json_pack("[{ss}]", "address", "10.0.0.1")), false);
@@ -106,10 +107,11 @@ static void checks_show_no_secret(void **state)
 		bed_apply(bed, file, false);
 	}
 	list = record_list(store_now(bed->store), true);
-	text = json_dumps(list, 0);
+	shown = api_redact_mesh(list);
+	text = json_dumps(shown, 0);
 	assert_null(strstr(text, "sesame"));
 	for (size_t i = 1; i < 5; i++)
-		assert_int_equal(json_array_size(json_object_get(json_array_get(list, i), "changes")), 2);
+		assert_int_equal(json_array_size(json_object_get(json_array_get(shown, i), "changes")), 2);
 }
 
 /* Ten services, with addresses and weights that compress badly. */
@@ -205,7 +207,7 @@ int main(void)
 	    TEST(repeated_registration_is_no_change_but_counts),
 	    TEST(order_of_servers_returns),
 	    TEST(old_applies_are_out_of_reach),
-	    TEST(checks_show_no_secret),
+	    TEST(reader_sees_no_secret),
 	    TEST(marks_are_bounded),
 	    TEST(size_is_bounded_at_ten_thousand_servers),
 	};
