@@ -8,6 +8,7 @@
 
 #include "agent/balancer/status.h"
 #include "agent/show/local_view.h"
+#include "agent/static/bounds.h"
 #include "agent/static/control.h"
 #include "agent/static/difference.h"
 #include "agent/static/mesh_file.h"
@@ -32,17 +33,6 @@ struct request {
 	const char *words[CONTROL_WORDS_MAX];
 	size_t count;
 };
-
-int balancer_read_file(const char *path, json_t **file, struct error *error)
-{
-	AUTO_FREE char *bytes = NULL;
-	size_t length = 0;
-
-	if (!path || !*path)
-		return error_set(error, -EINVAL, "name the mesh file with -f FILE");
-	return json_file_read(strcmp(path, "-") ? path : "/dev/stdin", MESH_FILE_BYTES_MAX, &bytes, &length, error)
-		   ?: json_file_parse(bytes, length, json_file_name(path).text, file, error);
-}
 
 void balancer_print_changes(const json_t *lines)
 {
@@ -179,7 +169,7 @@ static int read_running(const struct cli *cli, json_t **file, struct overrides *
 	if (access(path, F_OK))
 		return error_set(error, -ENOENT,
 				 "no `fairleadd --static` has applied a file here, and no cluster's daemon answers; start one");
-	if (balancer_read_file(path, file, error) || overrides_restore(cli->run_dir, overrides, error))
+	if (mesh_bounds_load(path, MESH_OF_NODE, file, error) || overrides_restore(cli->run_dir, overrides, error))
 		return error->code;
 	overrides_export(overrides, *file);
 	return 0;
@@ -208,7 +198,7 @@ static int find_difference(const struct cli *cli, json_t **lines, struct error *
 	struct mesh *mesh;
 	struct error node;
 
-	if (read_running(cli, &running, &overrides, error) || balancer_read_file(path, &file, error))
+	if (read_running(cli, &running, &overrides, error) || mesh_bounds_load(path, MESH_OF_NODE, &file, error))
 		return error->code;
 	if (!cli_true(cli, "dry-run"))
 		return error_set(error, -EINVAL,

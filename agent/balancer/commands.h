@@ -12,7 +12,6 @@
 extern const struct command *const balancer_lists[];
 
 /* What the cluster's commands share with them. */
-int balancer_read_file(const char *path, json_t **file, struct error *error);
 void balancer_print_changes(const json_t *lines);
 /* The answer to a change, {"changes": [...], "warnings": [...]}, as lines or as it is. Returns the exit status. */
 int balancer_print_reply(const struct cli *cli, json_t *reply);

@@ -31,6 +31,9 @@ enum {
 	API_BODY_BYTES_MAX = 4 << 20,         /* a config's data takes 1000 KiB, base 64 4/3 of it */
 	API_LIMITED_BODY_BYTES_MAX = 4 << 10, /* with a limited certificate; it is parsed on the loop */
 	API_BODY_DEPTH_MAX = 64,
+	/* Parsed, an object takes 224 bytes and another value about 100. A service with 20,000 ports fits. */
+	API_BODY_CONTAINERS_MAX = 1 << 17,
+	API_BODY_VALUES_MAX = 400000,
 	API_PARSED_AT_ONCE_BYTES_MAX = 128 << 10, /* JSON; larger ones go to the thread pool */
 	API_PASSED_OVER_BYTES_MAX = 1 << 20,      /* of a body whose answer is certain; then it is cut */
 	/* The same for endpoints that are not implemented. Clients listen when they have sent all:

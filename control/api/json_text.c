@@ -13,6 +13,7 @@
 struct scan {
 	const char *at, *end;
 	unsigned depth, depth_max;
+	size_t containers, values;
 	struct error *problem;
 };
 
@@ -167,6 +168,7 @@ static int scan_nested(struct scan *scan)
 	if (scan->depth == scan->depth_max)
 		return error_set(scan->problem, -E2BIG, "exceeded max depth");
 	scan->depth++;
+	scan->containers++;
 	rc = *scan->at++ == '{' ? scan_items(scan, '}', scan_member, "after object key:value pair")
 				: scan_items(scan, ']', scan_value, "after array element");
 	scan->depth--;
@@ -175,6 +177,10 @@ static int scan_nested(struct scan *scan)
 
 static int scan_value(struct scan *scan)
 {
+	scan->values++;
+	if (scan->containers > API_BODY_CONTAINERS_MAX || scan->values > API_BODY_VALUES_MAX)
+		return error_set(scan->problem, -E2BIG, "more than %d objects and arrays or %d values", API_BODY_CONTAINERS_MAX,
+				 API_BODY_VALUES_MAX);
 	skip_blanks(scan);
 	switch (scan->at < scan->end ? *scan->at : '\0') {
 	case '{':

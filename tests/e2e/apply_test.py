@@ -230,10 +230,11 @@ class CommandsTest(Cluster, unittest.TestCase):
         self.assertEqual(set(operations), set(re.findall(r'{"([A-Z]+)", "(/[^"]+)"', source)))
         for (method, path), operation in operations.items():
             content = follow(operation["requestBody"])["content"]["application/json"] if "requestBody" in operation else {}
-            flags = "&".join(f"{follow(each)['name']}=1" for each in operation.get("parameters", ()))
+            names = [follow(each)["name"] for each in operation.get("parameters", ())]
+            flags = "&".join(f"{name}=1" for name in names if name not in ("verify", "to"))  # rollback_test has those
             self.apply([self.web(self.one, self.two.backend(port=9), check=TCP)], "--prune")
             for status, query, service, server in ((200, flags, "web", self.one.ip), (400, "dryrun", "web", self.one.ip),
-                                                   (404, "", "absent", "10.7.7.7"), (200, "", "web", self.one.ip)):
+                                                   (404, "to=999999" * ("to" in names), "absent", "10.7.7.7"), (200, "", "web", self.one.ip)):
                 if str(status) in operation["responses"]:
                     with self.subTest(method=method, path=path, status=status):
                         got, body = self.node.engine.ask(method, f"{path.format(service=service, server=server)}?{query}", content.get("example"))

@@ -117,6 +117,7 @@ class RollbackTest(Changes, unittest.TestCase):
             self.assertEqual(self.node.engine.ask("POST", f"/fairlead/rollback?{query}")[0], status, query)
         self.assertIn("the most is 2047", self.node.engine.ask("PUT", "/fairlead/mesh", {"services": [{}] * 1000000})[1]["message"])
         self.assertIn("the most is 2047", self.apply([{}] * 1000000, refused=True))
+        self.assertIn("more than 131072 objects", self.node.engine.ask("POST", "/services/create", {"Networks": [{}] * 1000000})[1]["message"])
         self.assertEqual(self.history(), before)
 
 
