@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "agent/command/command.h"
+#include "agent/show/access.h"
 #include "agent/show/outcomes.h"
 #include "agent/show/servers.h"
 #include "control/base/clock.h"
@@ -169,14 +170,15 @@ static json_t *service_json(const struct show *s, const struct frontend *f)
 	const struct lb_ring *r = &s->tables->rings[port.ring];
 	const char *name = service_name(s, f);
 
-	return json_pack("{s:s?,s:s,s:i,s:i,s:s,s:I,s:I,s:I,s:I,s:o,s:b,s:s?,s:o,s:o}", "name", name, "protocol",
+	return json_pack("{s:s?,s:s,s:i,s:i,s:s,s:I,s:I,s:I,s:I,s:o,s:b,s:s?,s:o,s:o,s:o}", "name", name, "protocol",
 			 lb_port_is_udp(f->index) ? "udp" : "tcp", "published", (int)(f->index & 0xffff), "target",
 			 (int)ntohs(port.target_port_be), "return", port.flags & LB_PORT_DSR ? "dsr" : "symmetric", "generation",
 			 (json_int_t)r->generation, "generations", (json_int_t)frontends_generations(s->tables, port.ring),
 			 "ring_size", (json_int_t)r->size, "backends", (json_int_t)backends_of(s, r), "checksum",
 			 json_sprintf("%08x", r->checksum), "restricted", is_restricted(s, f), "address",
 			 f->address_be ? ip_address_text(frontends_address(s->tables, f)).text : NULL, "options",
-			 options_json(names_options_of(s->names, name)), "families", families_json(families_of(s, f)));
+			 options_json(names_options_of(s->names, name)), "families", families_json(families_of(s, f)), "blocked",
+			 access_blocked_json(s->tables, f));
 }
 
 /* Servers have no generations, and a ring only under a scheduler that hashes. */
@@ -327,6 +329,7 @@ int show_services(const struct show *s)
 		if (!frontends_range(s->tables, &f))
 			continue;
 		service_row(s, &f, &columns);
+		access_print(s->tables, &f);
 		show_outcomes(outcomes_of_frontend(s, &f));
 		putchar('\n');
 	}

@@ -103,9 +103,11 @@ static void say_access(const struct show *s, struct lb_env *env, const struct tr
 	else if (value & LB_ACCESS_DROP &&
 		 !lb_access_refuses(env, port.access, t->saddr_be, t->daddr_be))
 		fprintf(s->out, "  access: let in, as %s is a node of this mesh\n", ip_address_text(source_of(t)).text);
+	else if (value == LB_ACCESS_SERVICE)
+		fprintf(s->out, "  access: let in, being on the service's list of clients (\"allow\" less \"deny\")\n");
 	else if (rule == LB_ACCESS_SERVICE)
-		fprintf(s->out, "  access: %s, %s on the service's list (" ACCESS_LABEL ")\n", what,
-			value & LB_ACCESS_DROP ? "not being" : "being");
+		fprintf(s->out,
+			"  access: kept out, not being on the service's list of clients: \"deny\" has it, or \"allow\" lacks it\n");
 	else if (rule == LB_ACCESS_NO_RULE)
 		fprintf(s->out, "  access: let in, as no rule is about such clients\n");
 	else

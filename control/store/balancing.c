@@ -151,6 +151,14 @@ static bool allows_ipv6(const Fl__ServiceSpec *spec)
 	return false;
 }
 
+static bool denies(const Fl__ServiceSpec *spec)
+{
+	for (size_t i = 0; i < spec->n_labels; i++)
+		if (strcmp(spec->labels[i]->key, ACCESS_DENY_LABEL) == 0)
+			return true;
+	return false;
+}
+
 /* Of a service with servers: the label that needs the highest level. */
 static const char *newest_server_label(const Fl__ServiceSpec *spec)
 {
@@ -165,6 +173,8 @@ static const char *newest_server_label(const Fl__ServiceSpec *spec)
 /* An older manager cannot read a list with IPv6, and would block all clients when it leads. */
 int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error)
 {
+	if (denies(spec) && balancing_check_level(view, BALANCING_DENY_LEVEL, ACCESS_DENY_LABEL, error))
+		return -EINVAL;
 	if (scale_is_automatic(spec))
 		return balancing_check_level(view, SCALE_LEVEL, SCALE_LABEL, error);
 	if (service_has_pool(spec))
@@ -266,6 +276,8 @@ int balancing_admit_node(const struct store_view *view, const Fl__NodeDescriptio
 					 option->later_values, option->label, service->spec->name);
 		if (option)
 			return refuse_node(option->label, "service", service->spec->name, error);
+		if (level < BALANCING_DENY_LEVEL && denies(service->spec))
+			return refuse_node(ACCESS_DENY_LABEL, "service", service->spec->name, error);
 		if (level < SCALE_LEVEL && scale_is_automatic(service->spec))
 			return refuse_node(SCALE_LABEL, "service", service->spec->name, error);
 		if (service_has_pool(service->spec) && level < servers_label_level(newest_server_label(service->spec)))

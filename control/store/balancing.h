@@ -27,7 +27,7 @@ int balancing_check_node_labels(const struct store_view *view, const Fl__NodeSpe
 int balancing_check_cluster_labels(const struct store_view *view, const Fl__ClusterSpec *spec, struct error *error);
 /* Whether all nodes know the options. Nodes that are down count, because they may return. -EINVAL. */
 int balancing_check_nodes(const struct store_view *view, const struct balancing *options, struct error *error);
-/* The same for the service's servers, and for IPv6 addresses in its allow list. */
+/* The same for the service's servers, for its denied clients, and for IPv6 addresses in its allow list. */
 int balancing_check_allowed(const struct store_view *view, const Fl__ServiceSpec *spec, struct error *error);
 /* Whether a node that joins or returns knows all options in use. description may be NULL. -EINVAL. */
 int balancing_admit_node(const struct store_view *view, const Fl__NodeDescription *description, struct error *error);

@@ -543,6 +543,26 @@ static void an_older_node_and_an_ipv6_network_exclude_each_other(void **state)
 	assert_int_equal(balancing_check_ipv6_network(view(&bed.c), &error), 0);
 }
 
+/* It would let the client in, and as a leader have all nodes do so. */
+static void an_older_node_and_a_deny_list_exclude_each_other(void **state)
+{
+	Fl__NodeDescription older = FL__NODE_DESCRIPTION__INIT;
+	struct error error = {0};
+
+	(void)state;
+	older.balancing_level = BALANCING_DENY_LEVEL - 1;
+	upgrade("n1");
+	set_level("n2", older.balancing_level);
+	assert_int_equal(balancing_admit_node(view(&bed.c), &older, &error), 0);
+	put_service(&bed.c, (struct test_service){.id = "web", .ports = "8000:80", .deny = "192.0.2.7"});
+	assert_int_equal(balancing_admit_node(view(&bed.c), &older, &error), -EINVAL);
+	assert_non_null(strstr(error.message, "does not know the label fairlead.deny, which service web has"));
+	assert_int_equal(balancing_check_allowed(view(&bed.c), service_named(view(&bed.c), "web")->spec, &error), -EINVAL);
+	assert_non_null(strstr(error.message, "fairlead.deny: node n2 runs an older release"));
+	upgrade("n2");
+	assert_int_equal(balancing_check_allowed(view(&bed.c), service_named(view(&bed.c), "web")->spec, &error), 0);
+}
+
 static void an_older_node_and_an_ipv6_allow_list_exclude_each_other(void **state)
 {
 	Fl__NodeDescription older = FL__NODE_DESCRIPTION__INIT;
@@ -585,6 +605,7 @@ int main(void)
 	    TEST(an_older_node_and_an_option_exclude_each_other),
 	    TEST(an_older_node_and_an_ipv6_network_exclude_each_other),
 	    TEST(an_older_node_and_an_ipv6_allow_list_exclude_each_other),
+	    TEST(an_older_node_and_a_deny_list_exclude_each_other),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
