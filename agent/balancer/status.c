@@ -46,22 +46,22 @@ static const char *mode_of(const char *run_dir)
 	return access(path, F_OK) ? "cluster" : "static";
 }
 
-int status_command_on_node(const struct cli *cli, const char *why)
+int status_command_on_node(const struct cli *cli, const char *problem, const char *failure)
 {
 	AUTO_JSON json_t *problems = json_array(), *status = NULL;
 	struct error error;
 
-	if (why)
-		problem_add(problems, STATUS_WARNING, NULL, "systemctl status fairleadd", "%s", why);
+	if (problem)
+		problem_add(problems, STATUS_WARNING, NULL, "systemctl status fairleadd", "%s", problem);
 	status = status_of_node(cli->pin_dir, cli->run_dir, mode_of(cli->run_dir), problems, STATUS_BRIEF, &error);
 	if (!status)
-		return status_command_fail(cli, why ?: error.message);
+		return status_command_fail(cli, failure ?: error.message);
 	return status_command_print(cli, status);
 }
 
 static int on_node(struct cli *cli)
 {
-	return status_command_on_node(cli, NULL);
+	return status_command_on_node(cli, NULL, NULL);
 }
 
 const struct command status_commands[] = {

@@ -8,6 +8,9 @@ extern const struct command status_commands[];
 
 int status_command_print(const struct cli *cli, const json_t *status);
 int status_command_fail(const struct cli *cli, const char *message);
-/* The status as this node knows it. why: the reason for which its cluster cannot be asked, as a problem; may be NULL. */
-int status_command_on_node(const struct cli *cli, const char *why);
+/*
+ * The status as this node knows it. problem: why its cluster cannot be asked. failure: the message if the tables cannot be read
+ * either. Both may be NULL.
+ */
+int status_command_on_node(const struct cli *cli, const char *problem, const char *failure);
 #endif

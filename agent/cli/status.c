@@ -33,7 +33,11 @@ static int by_api(struct cli *cli)
 		why = "the daemon is of a release without `status`; upgrade and restart it";
 	else if (api_status(cli->api) == 200)
 		why = "the daemon's answer is no status";
-	return asks_own_daemon(cli) ? status_command_on_node(cli, why) : status_command_fail(cli, why);
+	if (!asks_own_daemon(cli))
+		return status_command_fail(cli, why);
+	if (api_status(cli->api))
+		return status_command_on_node(cli, why, why);
+	return status_command_on_node(cli, "this node's daemon does not answer, so the status is that of its tables", why);
 }
 
 const struct command cluster_status_commands[] = {{.name = "status", .run = by_api}, {0}};
