@@ -251,6 +251,7 @@ class LimitedCertificates:
         self.assertIn("Swarm: active", self.host.docker(*self.words(client="reader"), "info"))
         self.assertIn(SERVER, fairlead("reader", "server", "ls"))
         self.assertIn("own2", fairlead("reader", "status", check=False))
+        self.assertIn("~ other: check\n", fairlead("reader", "history", "2"))
         exported = json.loads(fairlead("reader", "export"))
         self.assertEqual(exported["services"][0]["check"]["interval"], "1s")
         self.assertIn("headers", exported["services"][0]["check"]["hidden"])

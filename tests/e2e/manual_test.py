@@ -186,7 +186,9 @@ class PagesTest(unittest.TestCase):
         for host in reader.lab.hosts:
             wait_for(lambda host=host: host.engine.ask("GET", "/fairlead/servers")[0] == 200, PATIENCE_S, f"{host.name} has a leader")
 
-        self.assertEqual(re.findall(r"host\d(?= +Ready)", reader.run("Work from the desk")), ["host1", "host2", "host3"])
+        said = reader.run("Work from the desk")
+        self.assertEqual(re.findall(r"host\d(?= +Ready)", said), ["host1", "host2", "host3"])
+        self.assertIn(f"alice at {reader.lab.client.ip}", said)
         self.assertEqual(weights(), {"10.99.0.11": 1, "10.99.0.12": 2})
         refusal, = (block.text for block in manual.blocks("docs/remote.md") if block.language == "text")
         monitor = f"DOCKER_CERT_PATH={ca}/monitor {BUILD / PROGRAMS[1]} --tlsverify -H 10.99.0.2 status"
