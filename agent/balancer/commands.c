@@ -106,12 +106,20 @@ static int print_answer(const struct cli *cli, const char *text)
 	    json_pack("{s[s%] so}", "changes", text, warning ? (size_t)(warning - text) : strlen(text), "warnings", warnings));
 }
 
-static bool is_in_cluster(const struct cli *cli)
+static bool has_file(const struct cli *cli, const char *name)
 {
 	char path[PATH_MAX];
 
-	snprintf(path, sizeof(path), "%s/fairlead.sock", cli->run_dir);
-	return !control_is_listening(cli->run_dir) && !access(path, F_OK);
+	snprintf(path, sizeof(path), "%s/%s", cli->run_dir, name);
+	return !access(path, F_OK);
+}
+
+/* By what its daemon has left, which may be stopped. */
+static bool is_in_cluster(const struct cli *cli)
+{
+	if (control_is_listening(cli->run_dir))
+		return false;
+	return has_file(cli, "fairlead.sock") || (has_file(cli, DP_DIRECTOR_DIR) && !has_file(cli, DP_APPLIED_FILE));
 }
 
 static int ask(const struct cli *cli, const char *run_dir)
@@ -133,13 +141,21 @@ static int ask(const struct cli *cli, const char *run_dir)
 	return status;
 }
 
+static int refuse_override(const struct cli *cli, const char *director)
+{
+	const char *own_cure = control_is_listening(director) ? "add --local" : "start its daemon (systemctl start fairleadd)";
+
+	return cli_fail(cli, "%s: this node runs in cluster mode; run `fairlead %s` on a manager, or for this node alone %s",
+			cli->program, cli->command->name, own_cure);
+}
+
 static int override(struct cli *cli)
 {
 	char director[PATH_MAX];
 
 	snprintf(director, sizeof(director), "%s/" DP_DIRECTOR_DIR, cli->run_dir);
 	if (!cli_true(cli, "local") || !control_is_listening(director))
-		return ask(cli, cli->run_dir);
+		return is_in_cluster(cli) ? refuse_override(cli, director) : ask(cli, cli->run_dir);
 	if (balancer_waits(cli))
 		return cli_fail(cli,
 				"%s: --local cannot wait, because other nodes still send connections; see ACTIVE in: %s backends",
@@ -162,7 +178,7 @@ static int read_running(const struct cli *cli, json_t **file, struct overrides *
 	char path[PATH_MAX];
 
 	snprintf(path, sizeof(path), "%s/" DP_APPLIED_FILE, cli->run_dir);
-	if (is_in_cluster(cli) && access(path, F_OK))
+	if (is_in_cluster(cli))
 		return error_set(error, -ENOENT,
 				 "this node has no mesh file of its own; run `fairlead %s` on a manager, without --local",
 				 cli->command->name);

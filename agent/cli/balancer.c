@@ -13,7 +13,7 @@
 #include "control/base/json_auto.h"
 
 /* The views of the tables must work while the daemon hangs or has no leader. A survey waits 5 s for a node. */
-enum { SCALING_MS = 1000, SERVERS_MS = 7000 };
+enum { STORE_MS = 1000, SERVERS_MS = 7000 };
 
 /* A node that is down gets the change when it returns. If it serves meanwhile, the API has failed. */
 int cli_report_change(const struct cli *cli, int err, json_t *reply)
@@ -177,7 +177,7 @@ static void print_scaling(const struct endpoint *endpoint, const char *service)
 
 	fflush(stdout);
 	if (api) {
-		api_set_timeout(api, SCALING_MS);
+		api_set_timeout(api, STORE_MS);
 		(void)api_get(api, json_pack("{s{s[s]}}", "filters", "label", "fairlead.scale"), &all, "services");
 	}
 	json_array_foreach (all, i, item) {
@@ -196,6 +196,19 @@ static void print_scaling(const struct endpoint *endpoint, const char *service)
 		putchar('\n');
 	}
 	api_close(api);
+}
+
+bool balancer_has_service(const struct cli *cli, const char *name)
+{
+	struct api *api = api_open(cli->endpoint);
+	AUTO_JSON json_t *service = NULL;
+
+	if (!api)
+		return false;
+	api_set_timeout(api, STORE_MS);
+	(void)api_get(api, NULL, &service, "services", name);
+	api_close(api);
+	return *name && has_text(json_object_get(service, "Spec"), "Name", name);
 }
 
 static bool adds_cluster(const struct cli *cli)

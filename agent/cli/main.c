@@ -120,7 +120,8 @@ int main(int argc, char **argv)
 	static struct endpoint endpoint;
 	AUTO_JSON json_t *flags = json_object();
 	const char *slash = strrchr(argv[0], '/');
-	struct cli cli = {.flags = flags, .endpoint = &endpoint, .terminal = isatty(STDOUT_FILENO)};
+	struct cli cli = {
+	    .flags = flags, .endpoint = &endpoint, .terminal = isatty(STDOUT_FILENO), .cluster_has_service = balancer_has_service};
 	struct error error;
 	const int next = endpoint_parse(argc, argv, &endpoint, &error);
 

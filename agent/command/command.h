@@ -27,6 +27,8 @@ struct cli {
 	bool json;                       /* --json or --format json: stdout gets JSON and nothing else */
 	const char *run_dir;             /* never NULL for a command of the balancer */
 	const char *pin_dir;             /* NULL: the default */
+	/* Tells a misspelt service from one that only other nodes have. NULL in fairlead-balancer. */
+	bool (*cluster_has_service)(const struct cli *cli, const char *name);
 };
 
 /* The sections of the help. */

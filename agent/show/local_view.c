@@ -112,10 +112,16 @@ static int trace(const struct show *s)
 	return trace_packet(s, &t);
 }
 
+static bool is_known(const struct show *s)
+{
+	if (!s->filter || show_knows_service(s))
+		return true;
+	return s->cli->cluster_has_service && s->cli->cluster_has_service(s->cli, s->filter);
+}
+
 static int run_if_known(const struct show *s, int (*run)(const struct show *show))
 {
-	/* The cluster has answered for the service, or watch says itself what is wrong. */
-	if (!s->filter || s->directors || run == show_watch || show_knows_service(s))
+	if (run == show_watch || is_known(s)) /* watch has a stricter check */
 		return run(s);
 	return cli_fail(s->cli, "%s: this node has no service %.100s; `%s services` lists its services", s->cli->program, s->filter,
 			s->cli->program);
@@ -162,6 +168,8 @@ int local_view_backends(struct cli *cli, const json_t *directors)
 
 int local_view_trace(struct cli *cli)
 {
+	if (cli_true(cli, "udp") && cli_true(cli, "mid-flow"))
+		return cli_misused(cli, "--mid-flow is about TCP; give one of --udp and --mid-flow");
 	return local_view_open(cli, NULL, trace);
 }
 

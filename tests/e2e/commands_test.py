@@ -218,6 +218,15 @@ class ClusterTest(Walk, ClusterExample, unittest.TestCase):
         super().restore()
         self.type("enable", "--local", "web", self.two.ip)
 
+    def test_static_modes_commands_name_the_clusters(self):
+        self.assert_refused(self.type("drain", self.two.ip, using=SMALL), "on a manager, or for this node alone add --local")
+        self.assert_refused(self.type("export", using=SMALL), "`fairlead export` on a manager")
+
+    def test_a_service_that_this_node_lacks_is_not_misspelt(self):
+        self.said("service", "create", "-d", "--no-resolve-image", "--name", "idle", "--replicas", "0", "nginx")
+        self.addCleanup(self.said, "service", "rm", "idle")
+        self.assertEqual(json.loads(self.said("services", "idle", "--json")), [])
+
     def test_service_ls_counts_servers(self):
         wait_for(lambda: self.said("service", "ls").split()[-4:-1] == ["servers", "2/2", "-"], WAIT_S, "both servers count")
         self.two.programs.stop()

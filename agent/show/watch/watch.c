@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -37,17 +38,28 @@ static void on_interrupt(int number)
 	alarm(READER_WAIT_S);
 }
 
-/* The write that waits for the reader is restarted, and then goes nowhere. So the watch ends in order. */
-static void leave_reader(int number)
+/* A write that waits for the reader is restarted after the signal, and then goes nowhere. False: it has room. */
+static bool leave_if_stuck(int fd)
 {
-	const int saved = errno, nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	struct pollfd output = {.fd = fd, .events = POLLOUT};
+	int nowhere;
+
+	if (poll(&output, 1, 0))
+		return false;
+	nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	dup2(nowhere, fd);
+	close(nowhere);
+	return true;
+}
+
+static void on_alarm(int number)
+{
+	const int saved = errno;
 
 	(void)number;
-	if (has_left_reader) /* the messages wait for the same reader */
-		dup2(nowhere, STDERR_FILENO);
-	has_left_reader = 1;
-	dup2(nowhere, output_fd);
-	close(nowhere);
+	if (leave_if_stuck(output_fd))
+		has_left_reader = 1;
+	leave_if_stuck(STDERR_FILENO); /* it may have the same reader */
 	alarm(1);
 	errno = saved;
 }
@@ -213,7 +225,7 @@ static int watch(struct watching *w, struct error *error)
 	int err;
 
 	output_fd = fileno(w->out);
-	sigaction(SIGALRM, &(struct sigaction){.sa_handler = leave_reader, .sa_flags = SA_RESTART}, NULL);
+	sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm, .sa_flags = SA_RESTART}, NULL);
 	sigaction(SIGINT, &action, NULL);
 	sigaction(SIGTERM, &action, NULL);
 	if (!ignores_hangup())

@@ -57,7 +57,8 @@ class TableTest(unittest.TestCase):
         for words, said in (("flows --format {{.Name}}", "json or table"), ("flows --json --format table", "give one of them"),
                             ("flows --service a --service b", "takes one value"), ("flows a --service b", "--service is one"),
                             ("weight --service web 3", "--service is one"), ("--limit 3 counters", "unknown flag: --limit"),
-                            ("--json", "a command is missing")):
+                            ("trace --udp --mid-flow", "about TCP"), ("watch --one-in 3", "power of two"),
+                            ("--json", "a command is missing"), ("--statik mesh.json", "unknown flag: --statik")):
             for program in PROGRAMS:
                 self.assert_misuse(self.run_line(program, *words.split()), said)
         self.assert_misuse(self.run_line(FAIRLEAD, "trace", "--from", "web.1", "--src", "10.0.0.1:1"), "leave out --src")
