@@ -51,8 +51,9 @@ class Walk:
         self.type("enable", "web", self.two.ip)
         self.type("weight", "web", self.two.ip, "1")
 
-    def prepare_example(self, command):
-        pass
+    def ready_words(self, command, example):
+        """The example's words, once what it speaks of exists."""
+        return words_of(example)
 
     def type(self, *words, using=FAIRLEAD, variables=()):
         return self.here.run(["env", "-C", self.here.folder / f"typed-{self._testMethodName}", *variables, using, *words], check=False)
@@ -83,8 +84,7 @@ class Walk:
             for example in command.examples:
                 for spelling in ((), ("--json",), ("--format", "json")):
                     with self.subTest(program=using, example=example, spelling=spelling):
-                        self.prepare_example(command)
-                        self.check_example(command, self.type(*words_of(example), *spelling, using=using), spelling)
+                        self.check_example(command, self.type(*self.ready_words(command, example), *spelling, using=using), spelling)
         for name, said in self.refusals.items():
             self.assert_refused(self.type(*words_of(balancer_commands(FAIRLEAD)[name].examples[0])), said)
 
@@ -113,15 +113,14 @@ class Walk:
                     elif kind and option not in ANY_TEXT_WILL_DO:
                         self.assert_refused(self.type(*example, option, "no such thing", using=using))
                     elif not kind and option not in ("--json", "--dropped"):
-                        self.check_switch(command, example, option, using)
-            self.prepare_example(command)
+                        self.check_switch(command, option, using)
+            example = self.ready_words(command, command.examples[0])
             self.assert_done(command, self.type("--run-dir", "/run/fairlead", *example, "--pin-dir=/sys/fs/bpf/fairlead", using=using))
 
-    def check_switch(self, command, example, option, using):
-        self.prepare_example(command)
-        done = self.type(*example, option, using=using)
+    def check_switch(self, command, option, using):
+        done = self.type(*self.ready_words(command, command.examples[0]), option, using=using)
         if done.returncode and not done.stdout:
-            self.assert_refused(done, option)
+            self.assert_refused(done, option.lstrip("-"))
         else:
             self.assert_done(command, done)
 
@@ -173,6 +172,7 @@ class StaticTest(Walk, Example, unittest.TestCase):
         cls.node.start_daemon(cls.mesh, timeout=WAIT_S)
         of_cluster = [name for name, command in balancer_commands(FAIRLEAD).items() if "--local" not in command.options]
         cls.refusals = {name: "needs a cluster" for name in of_cluster if not name.startswith("import")}
+        cls.refusals.update({name: "mesh file" for name in balancer_commands(FAIRLEAD) if name == "deny"})
 
     def serving_node(self):
         return self.node
@@ -208,9 +208,15 @@ class ClusterTest(Walk, ClusterExample, unittest.TestCase):
     own_socket = OWN
     refusals = {"reload": "fairlead apply -f"}
 
-    def prepare_example(self, command):
+    def ready_words(self, command, example):
         if command.name == "server rm":
             self.said("server", "add", "web", SPARE)
+        if command.name != "rollback":
+            return words_of(example)
+        retries = json.loads(self.said("export"))["services"][0].get("retries", 0) % 3 + 1
+        self.here.run([FAIRLEAD, "apply", "-f", "-"], input=json.dumps({"services": [{**self.mesh["services"][0], "retries": retries}]}))
+        last = max(change["number"] for change in json.loads(self.said("history", "--json")))
+        return [str(last) if word.isdigit() else word for word in words_of(example)]
 
     def restore(self):
         self.type("server", "rm", "web", SPARE)
