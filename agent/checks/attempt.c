@@ -80,6 +80,8 @@ void check_attempt_finish_errno(struct check_io *io, struct check_attempt *attem
 	else if (number == ENXIO) /* check_socket_open */
 		check_attempt_finish(io, attempt, CHECK_SKIPPED, "the node lacks the source address %s",
 				     ip_address_text(attempt->source).text);
+	else if (attempt->is_refused)
+		check_attempt_finish(io, attempt, CHECK_FAILED, "connection refused at port %u", attempt->port);
 	else if (number == EADDRNOTAVAIL || number == EAGAIN)
 		check_attempt_finish(io, attempt, CHECK_SKIPPED, "no free local port");
 	else

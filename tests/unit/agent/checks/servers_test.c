@@ -134,7 +134,7 @@ static void tcp_connects_and_reads(void **state)
 {
 	(void)state;
 	expect(8080, "'type':'tcp'," PATIENT, "web: server 127.0.0.1:8080 is up: connected\n");
-	expect(7001, "'type':'tcp'," PATIENT, "is down: connection refused");
+	expect(7001, "'type':'tcp'," PATIENT, "is down: connection refused at port 7001");
 	expect(7001, "'type':'tcp','port':8080," PATIENT, "127.0.0.1:7001 is up");
 	expect(8080, "'type':'tcp','address':'192.0.2.1'," PATIENT, "is down: network is unreachable");
 	expect(8080, "'type':'tcp','send':'GET /ok\\r\\n','expect':'all well'," PATIENT, "is up");
@@ -167,7 +167,7 @@ static void http_judges_status_and_body(void **state)
 	/* The file has a terabyte. */
 	expect(8080, "'type':'http','path':'/huge'," PATIENT, "is up: status 200");
 	expect(8080, "'type':'http','path':'/huge','expect':'end'," PATIENT, "the body lacks");
-	expect(7001, "'type':'http'," PATIENT, "is down: connection refused");
+	expect(7001, "'type':'http'," PATIENT, "is down: connection refused at port 7001");
 	expect(7002, "'type':'http'," HASTY, "is down: timeout: no ");
 	expect(8080, "'type':'http','path':'/drop'," PATIENT, "is down: Empty reply");
 }
