@@ -10,6 +10,7 @@
 #include "dataplane/library/check.h"
 #include "dataplane/library/convert.h"
 #include "dataplane/library/failover.h"
+#include "dataplane/library/flaws.h"
 #include "dataplane/library/idle_keys.h"
 #include "dataplane/library/position.h"
 #include "dataplane/library/rules.h"
@@ -478,6 +479,19 @@ static void warn_of_idle_keys(struct place *at)
 	}
 }
 
+static void warn_of_flaw(void *place, const struct flaw *flaw)
+{
+	struct place *at = place;
+	const struct ip_address_text address = ip_address_text(flaw->address);
+
+	if (flaw->service)
+		mesh_refuse(at->fit->mesh, flaw->service, at->error, ".%s: %s %s", flaw->key, address.text, flaw->why);
+	else
+		error_set(at->error, -EINVAL, "%s: %s %s", flaw->key, address.text, flaw->why);
+	at->warned = false;
+	tolerate(at);
+}
+
 static int check_services(const struct fit *fit, uint32_t first, uint32_t end, struct error *error)
 {
 	const bool on_machine = !fit->host->unknown, has_servers = on_machine && mesh_has_servers(fit->mesh);
@@ -498,6 +512,8 @@ static int check_services(const struct fit *fit, uint32_t first, uint32_t end, s
 		err = check_service(
 		    &(struct place){.fit = fit, .service = &fit->mesh->services[i], .routes = routes, .error = error});
 	neighbours_close(routes);
+	if (!err && on_machine && !fit->keeps_addresses)
+		flaws_find(fit->mesh, fit->host, first, end, warn_of_flaw, &(struct place){.fit = fit, .error = error});
 	if (!err && has_servers)
 		warn_of_failover(fit, first, end, error);
 	for (uint32_t i = first; i < end && !err; i++)

@@ -14,7 +14,8 @@ struct fit {
 	const struct mesh *running; /* may be NULL */
 	const struct host *host;
 	bool await_network;
-	void (*warn)(void *context, struct error *warning); /* at most once for each service and kind of fault */
+	bool keeps_addresses;                               /* only backends differ from the running mesh */
+	void (*warn)(void *context, struct error *warning); /* at most once for each service and kind of fault, or address */
 	void *context;
 };
 

@@ -2,7 +2,7 @@
 mesh_rules = static_library('mesh_rules', 'check.c', 'failover.c', 'mesh.c', 'position.c', 'rules.c', 'values.c', dependencies: lbtables_dep)
 mesh_rules_dep = declare_dependency(link_with: mesh_rules, dependencies: lbtables_dep)
 
-library_sources = files('abi.c', 'capacity.c', 'commit.c', 'convert.c', 'counters.c', 'describe.c', 'entries.c', 'fit.c', 'flow_events.c', 'flows.c', 'handle.c', 'host.c', 'in_process.c', 'pinned.c',
+library_sources = files('abi.c', 'capacity.c', 'commit.c', 'convert.c', 'counters.c', 'describe.c', 'entries.c', 'fit.c', 'flaws.c', 'flow_events.c', 'flows.c', 'handle.c', 'host.c', 'in_process.c', 'pinned.c',
   'idle_keys.c', 'kept_ports.c', 'partial.c', 'quiet.c', 'read_back.c', 'run_file.c', 'saved.c', 'stage.c', 'trace.c', 'work.c')
 library_deps = [mesh_rules_dep, user_dep, dataplane_dep, threads_dep]
 library = static_library('library', library_sources,

@@ -68,14 +68,16 @@ bool library_is_partial(const struct fairlead *lb)
 bool library_check_partial(const struct fairlead *lb, const struct fit *fit)
 {
 	struct mesh alone = *lb->staged;
+	struct fit of_backends = *fit;
 	struct error error;
 
+	of_backends.keeps_addresses = true;
 	alone.service_count = 1;
 	for (uint32_t i = 0; i < lb->changes.count; i++) {
 		alone.services = &lb->staged->services[lb->changes.services[i]];
 		if (mesh_check(&alone, &error))
 			return false;
-		if (fit_check_service(fit, alone.services, &error))
+		if (fit_check_service(&of_backends, alone.services, &error))
 			return false;
 	}
 	return true;

@@ -104,3 +104,45 @@ struct subnet_link subnets_find6(const struct ifaddrs *all, const struct in6_add
 	}
 	return found;
 }
+
+static enum subnet_role role_in4(const struct ifaddrs *a, uint32_t address)
+{
+	const uint32_t mask = address_of(a->ifa_netmask);
+
+	if ((address_of(a->ifa_addr) ^ address) & mask)
+		return SUBNET_OUTSIDE;
+	if (is_host(address, mask))
+		return SUBNET_HOST;
+	return address & ~mask ? SUBNET_BROADCAST : SUBNET_FIRST;
+}
+
+static enum subnet_role role_in6(const struct ifaddrs *a, const struct in6_addr *address)
+{
+	struct in6_addr first = *address6_of(a->ifa_addr);
+
+	if (prefix_with(a, address))
+		return SUBNET_HOST;
+	for (size_t i = 0; i < sizeof(first); i++)
+		first.s6_addr[i] &= address6_of(a->ifa_netmask)->s6_addr[i];
+	return IN6_ARE_ADDR_EQUAL(&first, address) ? SUBNET_FIRST : SUBNET_OUTSIDE;
+}
+
+enum subnet_role subnets_role(const struct ifaddrs *all, struct ip_address address)
+{
+	const int family = ip_address_is6(address) ? AF_INET6 : AF_INET;
+	enum subnet_role found = SUBNET_OUTSIDE;
+
+	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
+		enum subnet_role role;
+
+		if (!a->ifa_addr || a->ifa_addr->sa_family != family || !a->ifa_netmask)
+			continue;
+		if (family == AF_INET6)
+			role = role_in6(a, &address.in6);
+		else
+			role = role_in4(a, ntohl(ip_address_to4(address).s_addr));
+		if (role > found)
+			found = role;
+	}
+	return found;
+}

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lbtables/ip_address.h"
+
 struct subnet_link {
 	bool is_local;    /* the machine has the address itself */
 	uint32_t ifindex; /* Ethernet, with ARP and a carrier, of the longest prefix; 0: there is none */
@@ -18,4 +20,13 @@ struct subnet_link {
 /* all: from getifaddrs(). */
 struct subnet_link subnets_find(const struct ifaddrs *all, uint32_t addr_be);
 struct subnet_link subnets_find6(const struct ifaddrs *all, const struct in6_addr *address);
+
+/* What an address is in the subnets of all interfaces, with a carrier or without. Where subnets overlap, the last of these wins. */
+enum subnet_role {
+	SUBNET_OUTSIDE,
+	SUBNET_FIRST, /* the network's own, or in IPv6 its routers' */
+	SUBNET_BROADCAST,
+	SUBNET_HOST,
+};
+enum subnet_role subnets_role(const struct ifaddrs *all, struct ip_address address);
 #endif
