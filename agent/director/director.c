@@ -2,6 +2,7 @@
 /* The director's life, and its events: the supervisor's, outliers, the machine's addresses and local commands. */
 #include <errno.h>
 #include <sys/epoll.h>
+#include <sys/param.h>
 
 #include "agent/director/internal.h"
 #include "agent/resolver/resolver.h"
@@ -10,9 +11,15 @@
 #include "control/base/cleanup.h"
 #include "control/base/durable.h"
 #include "control/base/kept_file.h"
+#include "dataplane/addresses.h"
 #include "lbtables/array.h"
 
-enum { TICK_MS = 1000, RAMP_MS = 250, COMMANDS_MAX = 128 };
+enum {
+	TICK_MS = 1000,
+	RAMP_MS = 250,
+	COMMANDS_MAX = 128,
+	PROBE_MS = 300 /* for an owner's answer to the election's first probe */
+};
 
 struct local_command {
 	struct control_answer answer;
@@ -69,6 +76,8 @@ static void hurry(struct director *d)
 
 	if (wait_ms < 0 && d->is_stale)
 		wait_ms = pace_left_ms(&d->pace);
+	if (wait_ms < 0 && d->probed_ms)
+		wait_ms = (int)(MAX(d->probed_ms, uv_now(d->setup.loop)) - uv_now(d->setup.loop));
 	if (wait_ms >= 0 && (uint64_t)wait_ms < uv_timer_get_due_in(&d->timer))
 		uv_timer_start(&d->timer, on_timer, (uint64_t)wait_ms, TICK_MS);
 }
@@ -81,10 +90,21 @@ static bool hand_over_has_ended(const struct director *d)
 	return false;
 }
 
+static void confirm_saved(struct director *d)
+{
+	if (d->supervisor)
+		supervisor_review(d->supervisor);
+	d->probed_ms = 0;
+	d->in_force = d->saved_version;
+	director_answer_waiting(d);
+}
+
 static void on_timer(uv_timer_t *timer)
 {
 	struct director *d = timer->data;
 
+	if (d->probed_ms && uv_now(d->setup.loop) >= d->probed_ms)
+		confirm_saved(d);
 	if (supervisor_work(d->supervisor))
 		d->is_stale = true;
 	if (hand_over_has_ended(d) || slow_start_is_due(&d->ramps))
@@ -263,14 +283,30 @@ static int save(void *director)
 	return kept_file_save(d->setup.run_dir, d->setup.state_dir, RESOLVER_FILE);
 }
 
+/* The answer to a change should tell if another machine has a new address. */
+static bool probes_an_address(const struct director *d)
+{
+	AUTO_FREE struct dp_addresses *all = d->supervisor ? dp_addresses_read(d->setup.pin_dir) : NULL;
+
+	for (uint32_t i = 0; all && i < all->count; i++)
+		if (all->at[i].state == DP_ADDRESS_STANDBY && !all->at[i].holder_be)
+			return true;
+	return false;
+}
+
 static void saved(void *director, const struct mesh_mark *mark, const struct error *error)
 {
 	struct director *d = director;
 	size_t waiting = 0;
 
-	d->in_force = mark->version;
+	if (!d->probed_ms && mark->version != d->in_force && probes_an_address(d))
+		d->probed_ms = uv_now(d->setup.loop) + PROBE_MS;
+	d->saved_version = mark->version;
 	d->saved_change = mark->changes;
-	director_answer_waiting(d);
+	if (d->probed_ms)
+		hurry(d);
+	else
+		confirm_saved(d);
 	for (size_t i = 0; i < d->command_count; i++) {
 		struct local_command *command = &d->commands[i];
 

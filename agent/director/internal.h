@@ -52,6 +52,8 @@ struct director {
 	bool is_stale; /* by a verdict, which waits for the pace */
 
 	uint64_t in_force;
+	uint64_t saved_version;               /* it counts as in force once its new addresses have been probed */
+	uint64_t probed_ms;                   /* when they have; 0: none is waiting */
 	uint64_t saved_change, ending_change; /* of mesh_apply_changes: the last save's, and the last that ended a local override */
 	struct {
 		Fl__Survey *question;

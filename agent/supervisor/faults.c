@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/supervisor/faults.h"
 
-#include <errno.h>
-#include <limits.h>
-#include <string.h>
-#include <unistd.h>
-
 #include "control/base/json_auto.h"
 #include "dataplane/dataplane.h"
 #include "dataplane/library/run_file.h"
@@ -49,12 +44,7 @@ static void print(FILE *file, const void *all)
 
 int faults_write(const char *run_dir, const json_t *all, struct error *error)
 {
-	char path[PATH_MAX];
-
 	if (json_array_size(all))
 		return run_file_write(run_dir, FAULTS_FILE, print, all, error);
-	snprintf(path, sizeof(path), "%s/" FAULTS_FILE, run_dir);
-	if (unlink(path) && errno != ENOENT)
-		return error_set(error, -errno, "cannot remove %s: %s", path, strerror(errno));
-	return 0;
+	return run_file_remove(run_dir, FAULTS_FILE, error);
 }

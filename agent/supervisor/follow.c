@@ -179,6 +179,7 @@ int supervisor_advance(struct supervisor *s, struct error *error)
 		return 0;
 	s->has_new_servers = false;
 	s->generation++;
+	review_follow(s);
 	return set_checks(s, error);
 }
 

@@ -5,6 +5,7 @@
 #include "agent/resolver/resolver.h"
 #include "agent/supervisor/refusals.h"
 #include "agent/supervisor/supervisor.h"
+#include "agent/supervisor/ways/watch.h"
 #include "dataplane/plan.h"
 
 /* What the supervisor keeps beside a service in force. That owns only its arrays `backends` and `named`, and borrows the rest. */
@@ -16,10 +17,19 @@ struct supervised {
 	uint32_t server_count; /* of its last derivation */
 	bool cannot_check;     /* so its servers count as failed */
 	bool retries;          /* a program or a route may yet come */
-	json_t *problems;      /* as supervisor_problems has them */
+	json_t *problems;      /* the reasons for which it lacks servers */
+	json_t *reported;      /* those, and the conflicts of its addresses; NULL: it has no conflict */
 	uint64_t *warnings;    /* digests of those that are logged and still hold */
 	size_t warning_count;
 	uint64_t updated; /* a digest of its weights and states at the last supervisor_update */
+};
+
+/* Each json_t is an array of faults.h's rows, or NULL. */
+struct review {
+	struct way_watch *watch; /* from the first server on */
+	json_t *flaws, *ways, *written;
+	uint64_t due_ms, flaws_due_ms;
+	bool lacks_itinerary; /* its last write has failed */
 };
 
 struct supervisor {
@@ -41,6 +51,7 @@ struct supervisor {
 	struct dp_plan sources; /* only its substitutes, for the checks */
 	struct dp_view *view;   /* until the end of supervisor_work; may be NULL */
 	struct refusals refusals;
+	struct review review;
 	struct overrides overrides;
 	char *undone_overrides; /* their text before the last command */
 };
@@ -74,6 +85,15 @@ uint32_t supervised_room(const struct supervisor *s, uint32_t index);
 int supervisor_advance(struct supervisor *s, struct error *error);
 void supervisor_take_answers(struct supervisor *s);
 void supervisor_free_mesh(struct mesh *mesh, struct supervised *services);
+
+/* supervisor.c. The descriptor makes supervisor_fd readable. */
+int supervisor_watch(const struct supervisor *s, int fd, struct error *error);
+
+/* review.c */
+/* The mesh in force has new services or servers. */
+void review_follow(struct supervisor *s);
+void review_work(struct supervisor *s);
+void review_close(struct supervisor *s);
 
 /* commands.c */
 void supervisor_store_overrides(const struct supervisor *s);

@@ -16,6 +16,7 @@ void supervised_free(struct supervised *service, struct static_service *in_force
 	free(in_force->named);
 	free(service->previous);
 	json_decref(service->problems);
+	json_decref(service->reported);
 	free(service->warnings);
 	mesh_service_release(&service->configured);
 }
@@ -321,6 +322,7 @@ int supervised_derive(struct supervisor *s, uint32_t index)
 	if (list_entries(service, in_force))
 		return -ENOMEM;
 	json_decref(steal_ptr(&service->problems));
+	json_decref(steal_ptr(&service->reported));
 	if (in_force->is_reply_only)
 		leave_to_directors(service, in_force);
 	else if (in_cluster)
@@ -351,5 +353,5 @@ struct check_verdicts supervisor_verdicts(const struct supervisor *s, uint32_t i
 
 json_t *supervisor_problems(const struct supervisor *s, uint32_t index)
 {
-	return s->services[index].problems;
+	return s->services[index].reported ?: s->services[index].problems;
 }

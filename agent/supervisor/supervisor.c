@@ -47,7 +47,7 @@ static bool refuses_clients(void *supervisor, struct ip_address server, uint16_t
 	return view && refusals_come_from(view, server, port);
 }
 
-static int watch(const struct supervisor *s, int fd, struct error *error)
+int supervisor_watch(const struct supervisor *s, int fd, struct error *error)
 {
 	if (epoll_ctl(s->events, EPOLL_CTL_ADD, fd, &(struct epoll_event){EPOLLIN, {.fd = fd}}))
 		return error_set(error, -errno, "cannot wait for health checks and names: %s", strerror(errno));
@@ -67,7 +67,7 @@ static int open_checks(struct supervisor *s, struct error *error)
 
 	if (err)
 		return err;
-	return watch(s, checks_fd(s->checks), error);
+	return supervisor_watch(s, checks_fd(s->checks), error);
 }
 
 static int open_parts(struct supervisor *s, struct error *error)
@@ -84,7 +84,7 @@ static int open_parts(struct supervisor *s, struct error *error)
 	s->resolver = resolver_create(o->run_dir, o->state_dir, log_line, s);
 	if (!s->resolver)
 		return error_set(error, -ENOMEM, "cannot look up names: %s", strerror(errno));
-	err = watch(s, resolver_fd(s->resolver), error);
+	err = supervisor_watch(s, resolver_fd(s->resolver), error);
 	if (!err && o->overrides_dir)
 		err = overrides_restore(o->overrides_dir, &s->overrides, error);
 	if (!err && o->mode != SUPERVISOR_TRIAL)
@@ -113,6 +113,7 @@ void supervisor_close(struct supervisor *s)
 {
 	if (!s)
 		return;
+	review_close(s);
 	checks_close(s->checks);
 	resolver_close(s->resolver);
 	cleanup_fd(&s->events);
@@ -181,6 +182,7 @@ unsigned int supervisor_work(struct supervisor *s)
 		s->news |= SUPERVISOR_VERDICTS;
 	if (dp_now_ms() >= s->refusals.due_ms && mesh_has_servers(s->mesh))
 		refusals_log(&s->refusals, view_of(s), log_line, s);
+	review_work(s);
 	if (s->view)
 		dp_view_close(steal_ptr(&s->view));
 	news = s->news;

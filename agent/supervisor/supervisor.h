@@ -82,8 +82,13 @@ uint64_t supervisor_generation(const struct supervisor *supervisor);
 bool supervisor_update(struct supervisor *supervisor, uint32_t index);
 /* Those of its servers' checks. They are borrowed until the next follow or work. */
 struct check_verdicts supervisor_verdicts(const struct supervisor *supervisor, uint32_t index);
-/* An array with the first 32 reasons for which that service lacks servers, or NULL. The supervisor owns it. */
+/*
+ * An array with the first 32 reasons for which that service lacks servers, and then its addresses that another machine has.
+ * The supervisor owns it. NULL: there are none.
+ */
 json_t *supervisor_problems(const struct supervisor *supervisor, uint32_t index);
+/* Brings those, and the file of faults.h, up to date now. In a daemon, supervisor_work does so once a second. */
+void supervisor_review(struct supervisor *supervisor);
 
 /* As overrides_command. reply->message gets the outcome, good or bad. */
 int supervisor_command(struct supervisor *supervisor, const char *const *words, size_t count, struct error *reply);

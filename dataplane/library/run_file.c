@@ -114,6 +114,16 @@ int run_file_write(const char *dir, const char *name, void (*print)(FILE *file, 
 	return error_set(error, err, "cannot write %s: %s", path, strerror(-err));
 }
 
+int run_file_remove(const char *dir, const char *name, struct error *error)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", dir, name);
+	if (unlink(path) && errno != ENOENT)
+		return error_set(error, -errno, "cannot remove %s: %s", path, strerror(errno));
+	return 0;
+}
+
 static void print_key(FILE *file, const void *key)
 {
 	fwrite(key, KEY_BYTES, 1, file);

@@ -13,6 +13,8 @@ FILE *run_file_open(const char *dir, const char *name);
 /* Replaces the file atomically with the output of `print`. Makes the directory if it is missing. */
 int run_file_write(const char *dir, const char *name, void (*print)(FILE *file, const void *context), const void *context,
 		   struct error *error);
+/* It need not exist. */
+int run_file_remove(const char *dir, const char *name, struct error *error);
 /* The flow hash's key for a mesh without one: read from DIR/key, or drawn and stored there. */
 int run_file_key(const char *dir, uint8_t key[16], struct error *error);
 /*

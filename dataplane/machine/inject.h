@@ -2,11 +2,12 @@
 #ifndef FL_DATAPLANE_MACHINE_INJECT_H
 #define FL_DATAPLANE_MACHINE_INJECT_H
 /*
- * Sends a TCP segment or a UDP datagram with any addresses, by the kernel's routes or as the data plane would send it to a server.
+ * Sends a TCP segment, a UDP datagram or a ping with any addresses, by the kernel's routes or as the data plane would send it
+ * to a server.
  */
 #include "lbtables/ip_address.h"
 
-enum { INJECT_PAYLOAD_MAX = 1024 };
+enum { INJECT_PAYLOAD_MAX = 1024, INJECT_PADDING_MAX = 9216 };
 
 struct inject_packet {
 	struct ip_address from, to; /* of one family */
@@ -16,6 +17,9 @@ struct inject_packet {
 	uint32_t sequence;
 	const void *payload;
 	size_t payload_size;
+	uint32_t acknowledged;
+	bool is_ping;     /* from_port is then its identifier, and to_port its sequence number */
+	uint16_t padding; /* zeros after the payload, only for inject_send. No router may fragment such a packet */
 };
 
 struct inject_way {

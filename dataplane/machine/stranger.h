@@ -3,7 +3,7 @@
 #define FL_DATAPLANE_MACHINE_STRANGER_H
 #include "lbtables/ip_address.h"
 
-/* Stands for any client. It is reserved for benchmarks (RFC 2544 and 5180), so only a default route covers it, and no host has it. */
+/* Stands for any client. It is reserved for benchmarks (RFC 2544 and 5180), so only a default route covers it. */
 static inline struct ip_address stranger_address(bool ipv6)
 {
 	struct ip_address address = {0};

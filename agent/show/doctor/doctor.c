@@ -249,12 +249,16 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 		facts_of_settings(&facts, dp_view_tables(view), run_dir);
 	if (view && names)
 		facts_of_servers(&facts, view, names, run_dir);
+	if (view)
+		facts_of_ways(&facts, pin_dir, run_dir);
 	if (counts)
 		end_traffic(&facts, view, &before);
 	dp_view_close(view);
 	code = report(findings_of(&facts), json);
 	free(facts.peers);
 	free(facts.handshakes);
+	json_decref(facts.faults);
+	json_decref(facts.doubts);
 	server_list_free(&facts.servers);
 	names_free(names);
 	return code;

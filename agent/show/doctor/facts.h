@@ -5,6 +5,7 @@
  * What `fairlead doctor` knows of a node. The facts_* functions gather and never judge; findings.h judges and never
  * looks at the machine. A fact that could not be read stays 0, and 0 leads to no finding.
  */
+#include <jansson.h>
 #include <net/if.h>
 #include <sched.h>
 #include <stdbool.h>
@@ -63,9 +64,23 @@ static inline struct ip_address peer_data_path(const struct peer_facts *peer)
 						     : ip_address_of6(peer->vtep6);
 }
 
+/* It is off, or cut off. */
+static inline bool peer_is_gone(const struct peer_facts *peer)
+{
+	return (peer->down || peer->silent) && !peer->answers_ping && !peer->no_route;
+}
+
 /* A server's TCP flows that were used in the last minute. */
 struct handshake_facts {
 	uint32_t answered, stalled;
+	bool is_tried;             /* by a probe, or only the holder can judge it. The flows may be from before a repair */
+	struct ip_address gateway; /* that a nat server should have; not set: it is behind a router */
+};
+
+/* The servers on other machines that are meant to serve. */
+struct way_facts {
+	uint32_t count, tried, left_to_holder;
+	int error; /* of the probes */
 };
 
 /* The kernel's neighbour table of one family. */
@@ -134,9 +149,13 @@ struct facts {
 	struct server_list servers;         /* the caller frees these two */
 	struct handshake_facts *handshakes; /* by server id */
 	struct neighbour_facts neighbours, neighbours6;
+	struct way_facts ways;
+	/* Rows as in agent/supervisor/faults.h, which the caller frees. Clients have contradicted the doubts. */
+	json_t *faults, *doubts;
 
 	struct ipv6_facts ipv6;
 
+	bool is_static;
 	char edited_file[256];   /* static mode's, if it differs from the one in force */
 	char bypassed_rule[160]; /* the first rule of the host's firewall that would filter a frontend */
 
@@ -156,6 +175,8 @@ void facts_of_uplink(struct facts *facts, uint32_t ifindex);
 void facts_of_paths(struct facts *facts, struct ip_address source);
 /* The servers, and what their flows show. names must outlive the facts. */
 void facts_of_servers(struct facts *facts, const struct dp_view *view, const struct names *names, const char *run_dir);
+/* After that: tries the ways to them, and adds the faults that the daemon knows. Takes about 10 s at most. */
+void facts_of_ways(struct facts *facts, const char *pin_dir, const char *run_dir);
 /* Settings that someone has made and that have no effect. */
 void facts_of_settings(struct facts *facts, const struct lb_tables *tables, const char *run_dir);
 /* After facts_of_uplink. names may be NULL. */

@@ -258,6 +258,7 @@ json_t *findings_of(const struct facts *facts)
 	findings_of_peers(all, facts);
 	findings_of_ipv6(all, facts);
 	findings_of_servers(all, facts);
+	findings_of_ways(all, facts);
 	findings_of_sync(all, facts);
 	findings_of_log(all, facts);
 	judge_settings(all, facts);

@@ -10,6 +10,8 @@
 #define FINDING_WARNING "warning" /* it costs speed or safety */
 #define FINDING_FAULT   "fault"   /* traffic is lost, or containers cannot run */
 
+enum { FINDINGS_NAMED_MAX = 5 }; /* of the servers or addresses to which one rule applies */
+
 #define FINDING_RESTART "systemctl restart fairleadd"
 
 /* A new array of {"check", "level", "message", "cure"}. A cure is a shell command, or null. */
@@ -22,6 +24,7 @@ void findings_of_nics(json_t *all, const struct facts *facts);
 void findings_of_ipv6(json_t *all, const struct facts *facts);
 void findings_of_peers(json_t *all, const struct facts *facts);
 void findings_of_servers(json_t *all, const struct facts *facts);
+void findings_of_ways(json_t *all, const struct facts *facts);
 void findings_of_sync(json_t *all, const struct facts *facts);
 void findings_of_log(json_t *all, const struct facts *facts);
 #endif

@@ -83,10 +83,9 @@ static void judge_tunnel(json_t *all, const struct facts *f, const struct peer_f
 		cure_output(all, f);
 	} else if (peer->silent && !peer->no_route) {
 		findings_add(all, FINDING_FAULT, "tunnel",
-			     "%s answers %s, or a firewall or security group on the path drops %u/udp", text->name,
-			     peer->answers_ping ? "ping but no tunnel probe: its data plane is not attached"
-						: "neither ping nor tunnel probes: it is offline",
-			     f->vxlan_port);
+			     "%s answers ping but no tunnel probe: its data plane is not attached, "
+			     "or a firewall or security group on the path drops %u/udp",
+			     text->name, f->vxlan_port);
 		if (text->ipv6) /* the kernel receives this tunnel, behind the input chains */
 			findings_cure(all, "nft insert rule inet filter input udp dport %u accept   # on both nodes",
 				      f->vxlan_port);
@@ -121,18 +120,45 @@ static void judge_holder(json_t *all, const struct facts *f)
 	findings_cure(all, "fairlead detach   # on that machine, or power it off");
 }
 
+static bool are_all_gone(const struct facts *f)
+{
+	for (size_t i = 0; i < f->peer_count; i++)
+		if (!peer_is_gone(&f->peers[i]))
+			return false;
+	return true;
+}
+
+/* In static mode only the operator marks a node down. */
+static void judge_absence(json_t *all, const struct facts *f, const struct peer_facts *peer, const struct peer_text *text)
+{
+	if (peer->down && f->is_static)
+		findings_add(all, FINDING_WARNING, "peers", "%s is marked down, and was not checked", text->name);
+	else if (peer_is_gone(peer))
+		findings_add(
+		    all, FINDING_FAULT, "tunnel",
+		    "%s answers neither ping nor tunnel probes: it is offline; check its power, its cable and its switch port%s",
+		    text->name, are_all_gone(f) ? ", and this node's, because no other node answers" : "");
+	else if (peer->no_route)
+		judge_route(all, f, peer, text);
+	else
+		findings_add(all, FINDING_WARNING, "peers",
+			     "%s is marked down, but answers ping; start its daemon, and let it reach the managers", text->name);
+}
+
 void findings_of_peers(json_t *all, const struct facts *facts)
 {
 	size_t measured = 0, unmeasured = 0;
 
+	if (facts->no_carrier) /* that finding explains them all */
+		return;
 	judge_holder(all, facts);
 	for (size_t i = 0; i < facts->peer_count; i++) {
 		const struct peer_facts *peer = &facts->peers[i];
 		const struct peer_text text = text_of(peer);
 		const size_t before = json_array_size(all);
 
-		if (peer->down) {
-			findings_add(all, FINDING_WARNING, "peers", "%s is marked down, and was not checked", text.name);
+		if (peer->down || peer_is_gone(peer)) {
+			judge_absence(all, facts, peer, &text);
 			continue;
 		}
 		judge_route(all, facts, peer, &text);

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "agent/show/doctor/findings.h"
+#include "agent/supervisor/ways/way.h"
 
-enum { NAMED_MAX = 5 };
 #define PORTS_NEARLY_USED 0.8
 
 static bool lacks_route(const struct facts *f, const struct server_row *row)
@@ -70,7 +70,9 @@ static void say_throttled(json_t *all, const struct facts *f, const struct serve
 
 static bool is_silent(const struct facts *f, const struct server_row *row)
 {
-	return row->usable && f->handshakes && f->handshakes[row->id].stalled && !f->handshakes[row->id].answered;
+	if (!row->usable || !f->handshakes || f->handshakes[row->id].is_tried)
+		return false;
+	return f->handshakes[row->id].stalled && !f->handshakes[row->id].answered;
 }
 
 /* Without replies to see, a port scan looks the same as a broken server. */
@@ -96,8 +98,8 @@ static void say_silent(json_t *all, const struct facts *f, const struct server_r
 	findings_add(all, row->entry.forward < LB_FORWARD_DR ? FINDING_FAULT : FINDING_WARNING, "replies",
 		     "%s: no handshake with server %s has completed in the last minute, of %u; %s%s", row->service, row->name,
 		     f->handshakes[row->id].stalled, cause, needs_sit ? "; IPv6 clients need sit0 up" : "");
-	if (row->entry.forward == LB_FORWARD_NAT && ip_address_equals(row->gateway, row->real))
-		findings_cure(all, "ip route replace default via %s   # on the server", ip_address_text(row->source).text);
+	if (ip_address_is_set(f->handshakes[row->id].gateway))
+		findings_cure(all, WAY_CURE_GATEWAY, ip_address_text(f->handshakes[row->id].gateway).text);
 }
 
 static bool lacks_ports(const struct facts *f, const struct server_row *row)
@@ -126,14 +128,14 @@ static void judge_servers(json_t *all, const struct facts *f, const struct rule 
 	json_t *last;
 
 	for (const struct server_row *row = f->servers.rows; row < f->servers.rows + f->servers.count; row++)
-		if (rule->applies(f, row) && count++ < NAMED_MAX)
+		if (rule->applies(f, row) && count++ < FINDINGS_NAMED_MAX)
 			rule->say(all, f, row);
-	if (count <= NAMED_MAX)
+	if (count <= FINDINGS_NAMED_MAX)
 		return;
 	last = json_array_get(all, json_array_size(all) - 1);
-	json_object_set_new(
-	    last, "message",
-	    json_sprintf("%s (and %u more servers)", json_string_value(json_object_get(last, "message")), count - NAMED_MAX));
+	json_object_set_new(last, "message",
+			    json_sprintf("%s (and %u more servers)", json_string_value(json_object_get(last, "message")),
+					 count - FINDINGS_NAMED_MAX));
 }
 
 /* The tasks have replaced the servers, or only other nodes direct those. */

@@ -2,6 +2,7 @@
 /* The rules about the copies of flows. Forwarding works without them, so none is a fault. */
 #include <errno.h>
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "agent/show/doctor/findings.h"
 
@@ -18,16 +19,52 @@ static void cure_port(json_t *all, const struct facts *f)
 		findings_cure(all, "nft insert rule inet filter input tcp dport %u accept   # on both nodes", f->sync.port);
 }
 
+/* NULL: the tables do not list it. */
+static const struct peer_facts *node_of(const struct facts *f, const struct dp_sync_peer *p)
+{
+	for (size_t i = 0; i < f->peer_count; i++)
+		if (f->peers[i].vtep_be == p->vtep_be)
+			return &f->peers[i];
+	return NULL;
+}
+
+struct peer_name {
+	char text[sizeof(((struct peer_facts *)0)->name) + IP_ENDPOINT_SIZE + sizeof(" ()")];
+};
+
+static struct peer_name name_of(const struct facts *f, const struct dp_sync_peer *p)
+{
+	const struct ip_endpoint_text endpoint = ip_endpoint_text(p->address, f->sync.port);
+	const struct peer_facts *node = node_of(f, p);
+	struct peer_name name;
+
+	if (node && *node->name)
+		snprintf(name.text, sizeof(name.text), "%s (%s)", node->name, endpoint.text);
+	else
+		snprintf(name.text, sizeof(name.text), "%s", endpoint.text);
+	return name;
+}
+
+/* A node that is off or refuses the connection needs no firewall rule. */
+static bool may_be_filtered(const struct facts *f, const struct dp_sync_peer *p)
+{
+	const struct peer_facts *node = node_of(f, p);
+
+	if (f->no_carrier || (node && peer_is_gone(node)))
+		return false;
+	return p->state != DP_SYNC_COPYING && p->state != DP_SYNC_REFUSES;
+}
+
 static void judge_peer(json_t *all, const struct facts *f, const struct dp_sync_peer *p)
 {
-	const struct ip_endpoint_text peer = ip_endpoint_text(p->address, f->sync.port);
+	const struct peer_name peer = name_of(f, p);
 
 	if (p->state != DP_SYNC_CURRENT || !p->is_subscribed) {
 		findings_add(all, FINDING_WARNING, "sync", "this node exchanges no flows with %s, which %s", peer.text,
 			     p->state == DP_SYNC_CURRENT ? "does not reach this node's port" : dp_sync_state_text(p->state));
 		if (p->state == DP_SYNC_WRONG_KEY)
 			findings_cure(all, "fairlead reload   # with the same file on all nodes");
-		else if (p->state != DP_SYNC_COPYING)
+		else if (may_be_filtered(f, p))
 			cure_port(all, f);
 		return;
 	}

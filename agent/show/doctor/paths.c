@@ -222,7 +222,7 @@ static void measure(struct facts *facts, int fd, bool ipv6)
 	for (size_t i = 0; i < facts->peer_count; i++) {
 		struct peer_facts *peer = &facts->peers[i];
 
-		if (!peer->down && !peer->no_route)
+		if (!peer->no_route)
 			p->searches[p->count++] = (struct search){.peer = peer, .too_long = peer->mtu + 1};
 		if (p->count == BATCH)
 			measure_batch(p);

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* Facts about the servers. It sends nothing to them: the flow table has the evidence. */
+/* What the tables show of the servers. */
 #include <stdlib.h>
 
 #include "agent/show/doctor/facts.h"
@@ -67,6 +67,10 @@ void facts_of_servers(struct facts *facts, const struct dp_view *view, const str
 	facts->neighbours = neighbours_of(&facts->servers, 4);
 	facts->neighbours6 = neighbours_of(&facts->servers, 6);
 	facts->handshakes = calloc(LB_SERVERS_MAX, sizeof(*facts->handshakes));
-	if (facts->handshakes)
-		count_handshakes(facts->handshakes, &dp_view_tables(view)->director);
+	if (!facts->handshakes)
+		return;
+	count_handshakes(facts->handshakes, &dp_view_tables(view)->director);
+	for (const struct server_row *row = facts->servers.rows; row < facts->servers.rows + facts->servers.count; row++)
+		if (row->entry.forward == LB_FORWARD_NAT && ip_address_equals(row->gateway, row->real))
+			facts->handshakes[row->id].gateway = row->source;
 }

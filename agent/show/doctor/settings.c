@@ -122,6 +122,7 @@ static void find_edited_file(struct facts *facts, const char *run_dir)
 	snprintf(applied, sizeof(applied), "%s/" DP_APPLIED_FILE, run_dir);
 	if (!facts_read_line(file, sizeof(file), "%s.path", applied))
 		return;
+	facts->is_static = true;
 	if (stat(file, &status))
 		return;
 	if (S_ISREG(status.st_mode) && differ(file, applied))

@@ -136,7 +136,7 @@ static void test_peers(void **state)
 		struct peer_facts peer;
 		const char *expected;
 		enum firewall firewall;
-		bool strict;
+		bool strict, is_static;
 	} cases[] = {
 	    {{.answers_ping = true, .route_interface = "eth0"}, .expected = "", .strict = true},
 	    {{.answers_ping = true, .route_interface = "eth1"}, .expected = ELSEWHERE},
@@ -145,7 +145,10 @@ static void test_peers(void **state)
 	     .strict = true},
 	    {{.no_route = true, .silent = true}, .expected = "fault route: ip route add 10.0.0.2/32 via GATEWAY dev eth0"},
 	    {{.answers_ping = false}, .expected = "warning peers: -"},
-	    {{.down = true, .silent = true}, .expected = "warning peers: -"},
+	    {{.silent = true}, .expected = "fault tunnel: -"},
+	    {{.down = true, .silent = true}, .expected = "fault tunnel: -"},
+	    {{.down = true, .silent = true}, .expected = "warning peers: -", .is_static = true},
+	    {{.down = true, .answers_ping = true}, .expected = "warning peers: -"},
 	    {{.answers_ping = true}, .expected = "", .firewall = FIREWALL_FIREWALLD},
 	    {{.answers_ping = true, .silent = true},
 	     .expected = "fault tunnel: firewall-cmd --permanent --add-port=4789/udp && firewall-cmd --reload"
@@ -171,6 +174,7 @@ static void test_peers(void **state)
 		f.peer_count = 1;
 		f.firewall = cases[i].firewall;
 		f.strict_rp_filter = cases[i].strict;
+		f.is_static = cases[i].is_static;
 		assert_findings(&f, cases[i].expected);
 	}
 }

@@ -1,0 +1,52 @@
+// SPDX-License-Identifier: BSD-2-Clause
+/* The rules about addresses, and about the ways to the servers. The faults have their words already. */
+#include <string.h>
+
+#include "agent/show/doctor/findings.h"
+#include "control/base/json_auto.h"
+
+/* counts: of each check. */
+static void say_first(json_t *all, const json_t *faults, const char *level, const char *doubt, json_t *counts)
+{
+	for (size_t i = 0; i < json_array_size(faults); i++) {
+		const json_t *fault = json_array_get(faults, i);
+		const char *check = json_text(fault, "check");
+		const json_int_t count = json_number_or(counts, check, 0) + 1;
+
+		json_object_set_new(counts, check, json_integer(count));
+		if (count > FINDINGS_NAMED_MAX)
+			continue;
+		findings_add(all, level, check, "%s%s", json_text(fault, "text"), doubt);
+		if (json_text(fault, "cure"))
+			findings_cure(all, "%s", json_text(fault, "cure"));
+	}
+}
+
+static void say_all(json_t *all, const json_t *faults, const char *level, const char *doubt)
+{
+	AUTO_JSON json_t *counts = json_object();
+	const char *check;
+	json_t *count;
+
+	say_first(all, faults, level, doubt, counts);
+	json_object_foreach (counts, check, count)
+		if (json_integer_value(count) > FINDINGS_NAMED_MAX)
+			findings_add(all, level, check, "and %lld more of this kind",
+				     json_integer_value(count) - FINDINGS_NAMED_MAX);
+}
+
+void findings_of_ways(json_t *all, const struct facts *f)
+{
+	const size_t before = json_array_size(all);
+	const struct way_facts *ways = &f->ways;
+
+	say_all(all, f->faults, FINDING_FAULT, "");
+	say_all(all, f->doubts, FINDING_WARNING, " (a probe says so, but earlier clients were served)");
+	if (ways->error)
+		findings_add(all, FINDING_WARNING, "ways", "the ways to the servers could not be tried: %s",
+			     strerror(-ways->error));
+	if (!ways->tried || json_array_size(all) != before)
+		return;
+	findings_add(all, FINDING_OK, "ways", "probes of the traffic's way to %u of %u servers found no fault%s", ways->tried,
+		     ways->count, ways->left_to_holder ? "; only the holder of a service's address can try the way back" : "");
+}

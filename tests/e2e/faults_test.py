@@ -1,0 +1,324 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: BSD-2-Clause
+"""
+Faults of addresses and of the way to a server, on README.md's three nodes (premises.py has the site). The daemon must list each
+one without any client, `doctor` must name it, and a connection must survive a failover after the cure that it prints.
+"""
+import contextlib
+import json
+import re
+import time
+import unittest
+
+from failing_servers_test import ClusterExample, Example
+from failover import Balancers
+from premises import WAIT_S, body_of
+from support import Http, wait_for
+from lab import switch
+from lab.announced import announced
+from lab.machine import twin
+from lab.members import START_S
+from lab.servers import HTTP, VIP
+from lab.tools import BUILD, program
+
+FLOATING = "10.99.0.210"
+UNCHECKED = {"type": "none"}
+PASSES_S = 7  # the daemon screens twice, and could have ended a trial
+
+
+def standing(host):
+    """The rows of agent/supervisor/faults.h."""
+    return json.loads(host.run("cat /run/fairlead/faults", check=False).stdout or "[]")
+
+
+def findings(host, *levels):
+    found = json.loads(host.fairlead("doctor", "--json", check=False, timeout=120))["findings"]
+    return [finding for finding in found if finding["level"] in levels]
+
+
+class Faults:
+    def web(self, **keys):
+        """README.md's service. A key that is None is left out."""
+        return {key: value for key, value in (self.mesh["services"][0] | keys).items() if value is not None}
+
+    def wait_standing(self, host, check, words):
+        began = time.monotonic()
+        row = wait_for(lambda: next((row for row in standing(host) if row["check"] == check and re.search(words, row["text"])), None),
+                       WAIT_S, f"{host.name} lists '{words}'")
+        print(f"{self.id()}: {check} is listed after {time.monotonic() - began:.1f} s")
+        return row
+
+    def wait_sound(self):
+        began = time.monotonic()
+        wait_for(lambda: not any(map(standing, self.lab.hosts)), WAIT_S, "no node lists a fault")
+        print(f"{self.id()}: none is listed after {time.monotonic() - began:.1f} s")
+
+    def only_fault(self, host, check, words):
+        faults = findings(host, "fault")
+        self.assertEqual([fault["check"] for fault in faults], [check], faults)
+        self.assertRegex(faults[0]["message"], words)
+        return faults[0]
+
+    def assert_stays_sound(self):
+        until = time.monotonic() + PASSES_S
+        while time.monotonic() < until:
+            self.assertEqual([row for host in self.lab.hosts for row in standing(host)], [])
+            time.sleep(0.2)
+
+    @contextlib.contextmanager
+    def narrowed(self, server):
+        """Its switch port drops long frames in both directions, and no ICMP error says so."""
+        self.lab.switch.run(f"ip link set {server.name} mtu 1400")
+        try:
+            yield
+        finally:
+            self.lab.switch.run(f"ip link set {server.name} mtu 1500")
+            server.run("ip link set eth0 mtu 1500")
+
+    def pings(self):
+        return f"{'icmpv6' if self.family is twin else 'icmp'} type echo-request"
+
+    def transfers(self):
+        """Do full-size packets pass in both directions?"""
+        body = body_of(self.client, self.address, self.port, "/large", timeout=2, padding=3000)
+        return body is not None and len(body) == 100000
+
+    @classmethod
+    def make_large_file(cls):
+        (cls.lab.static / "large").write_text("x" * 100000)
+
+
+class Cluster(Faults, ClusterExample):
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.make_large_file()
+
+    def setUp(self):
+        self.faults = []
+        self.addCleanup(self.wait_sound)
+        self.addCleanup(self.apply, self.mesh)
+        for server in self.farm.servers:
+            self.addCleanup(server.reset)
+
+    def apply(self, mesh):
+        """Returns all that it says."""
+        done = self.node.run([program(BUILD, "fairlead"), "apply", "--prune", "-f", "-"], input=json.dumps(mesh), check=False,
+                             timeout=START_S)
+        self.assertRegex(self.node.fairlead("export"), mesh["services"][0]["addresses"][0], done.stderr)
+        return done.stdout + done.stderr
+
+    def serve_from_one(self, floating=(), **keys):
+        self.apply({"floating": list(floating), "services": [self.web(backends=[{"address": self.family(self.one.ip)}], **keys)]})
+        return self.serving_node()
+
+    def holder_among(self, hosts):
+        return wait_for(lambda: next((host for host in hosts if announced(host)[self.address]["state"] == "holder"), None),
+                        WAIT_S, "another node holds the address")
+
+    @contextlib.contextmanager
+    def cable_pulled(self):
+        """The holder's. Yields that node and its successor, after a connection has survived."""
+        self.wait_served(self.address, port=self.port, within=WAIT_S)
+        holder = self.serving_node()
+        with Http(self.client, self.address, self.port) as http:
+            server = http.whoami()[0]
+            wait_for(lambda: Balancers.metric(holder, "failover_ready"), START_S, "a successor is ready")
+            holder.link(False)
+            try:
+                successor = self.holder_among([host for host in self.lab.hosts if host is not holder])
+                self.assertEqual(http.whoami()[0], server)
+                wait_for(self.transfers, WAIT_S, "new clients are served")
+                yield holder, successor
+            finally:
+                holder.link(True)
+        wait_for(lambda: announced(holder)[self.address]["state"] == "standby" and all(host.daemon.is_ready() for host in self.lab.hosts),
+                 START_S, "the node is back")
+
+    def fail_over(self):
+        with self.cable_pulled():
+            pass
+
+
+class CuresTest(Cluster, unittest.TestCase):
+    def test_nat_without_a_route_back(self):
+        gateway = self.family(FLOATING)
+        holder = self.serve_from_one([gateway], forward="nat", sources=None)
+        row = self.wait_standing(holder, "replies", f"server {self.family(self.one.ip)} .* through {gateway}$")
+        self.assertIsNone(body_of(self.client, self.address, self.port, timeout=3))  # its flow is copied to the standbys
+        fault = self.only_fault(holder, "replies", re.escape(row["text"]))
+        self.assertEqual(fault["cure"], f"ip route replace default via {gateway}   # on the server")
+        self.one.run(fault["cure"])
+        self.wait_sound()
+        for host in self.lab.hosts:
+            self.assertEqual([found for found in findings(host, "fault", "warning") if found["check"] == "replies"], [])
+        with self.cable_pulled() as (lost, successor):
+            wait_for(lambda: findings(successor, "fault"), WAIT_S, "doctor misses the node")
+            self.only_fault(successor, "tunnel", f"^{lost.name} .* offline; check its power, its cable")
+            self.assertEqual([found for found in findings(successor, "fault", "warning") if "nft" in (found["cure"] or "")], [])
+            self.only_fault(lost, "uplink", "has no carrier")
+
+    def test_hole_before_a_server(self):
+        holder = self.serve_from_one()
+        wait_for(self.transfers, WAIT_S, "large packets pass")
+        with self.narrowed(self.one):
+            for host in self.lab.hosts:
+                self.wait_standing(host, "server-mtu", f"server {self.family(self.one.ip)} carries 140[04] bytes and drops packets of 1500")
+            self.assertFalse(self.transfers())
+            self.one.run(self.only_fault(holder, "server-mtu", "carries 140[04] bytes")["cure"])
+            self.wait_sound()
+            self.assertEqual(findings(holder, "fault"), [])
+            self.fail_over()
+
+    def test_dr_without_the_address_and_with_a_hole(self):
+        holder = self.serve_from_one([self.family(FLOATING)], forward="dr", sources=None, check=UNCHECKED)
+        self.wait_standing(holder, "replies", f"not at {self.address} by dr")
+        self.one.run(self.only_fault(holder, "replies", "by dr")["cure"])
+        self.wait_sound()
+        with switch.dropping(self.lab, switch.between(None, self.one.name, switch.LARGE)):
+            self.wait_standing(holder, "server-mtu", "carries 14.. bytes")
+            self.assertFalse(self.transfers())
+            cure = self.only_fault(holder, "server-mtu", "carries")["cure"]
+            for host in self.lab.hosts:
+                host.run(cure)
+                self.addCleanup(host.run, f"ip route delete {self.family(self.one.ip)}")
+            self.wait_sound()
+            self.fail_over()
+
+
+class CuresIpv6Test(CuresTest):
+    family = staticmethod(twin)
+
+
+class NamingTest(Cluster, unittest.TestCase):
+    def cases(self):
+        both = {self.client_neighbour(): "in use by another machine", "10.77.0.200": "on no subnet of the nodes",
+                self.lab.host(2).ip: "a node's own address", self.two.ip: "a server's address", "10.99.0.0": "network address",
+                self.lab.router.ip: "default gateway's address"}
+        return {self.family(address): words for address, words in both.items()} | (
+            {"10.99.0.255": "broadcast address"} if self.family is str else {})
+
+    def client_neighbour(self):
+        """A further address of the first server."""
+        address = self.family("10.99.0.77")
+        self.add(self.one, "address", f"{address}/64 dev eth0 nodad" if ":" in address else f"{address}/24 dev eth0")
+        return "10.99.0.77"
+
+    def test_addresses_that_cannot_work(self):
+        cases = self.cases()
+        self.assertNotIn("warning", self.apply(self.mesh))
+        for address, words in cases.items():
+            with self.subTest(words):
+                address = address.removesuffix("0") if address.endswith("::0") else address
+                bad = self.web(name="bad", addresses=[address], sources=None, ports=[{"published": 8080, "target": HTTP}])
+                self.assertRegex(self.apply({"services": [self.web(), bad]}), f"warning: .*{address} is .*{words}")
+                row = self.wait_standing(self.node, "address", f"^bad: {address} is .*{words}")
+                self.assertEqual((row["service"], row["address"]), ("bad", address))
+                self.assertIn(row["text"], [fault["message"] for fault in findings(self.node, "fault")])
+
+    def test_floating_addresses_that_cannot_work(self):
+        for address, words in ((self.client_neighbour(), "in use by another machine"), (self.lab.router.ip, "default gateway's")):
+            with self.subTest(words):
+                address = self.family(address)
+                said = self.apply({"floating": [address], "services": [self.web(sources=[address])]})
+                self.assertRegex(said, f"warning: .*floating: {address} is .*{words}")
+                self.wait_standing(self.node, "address", f"^floating: {address} is .*{words}")
+
+    def test_wrong_target(self):
+        wrong = [{"published": 80, "target": 81}]
+        holder = self.serve_from_one(ports=wrong)
+        wait_for(lambda: any("connection refused at port 81" in found["message"] for found in findings(holder, "warning")),
+                 WAIT_S, "the check names the port")
+        self.serve_from_one(ports=wrong, check=UNCHECKED)
+        self.only_fault(holder, "server-port", 'connection refused at port 81; correct "target"')
+        self.serve_from_one(ports=[{"published": 80}, {"published": 443}])
+        self.wait_standing(holder, "server-port", "connection refused at port 443")
+
+    def test_server_drops_the_source(self):
+        holder = self.serve_from_one()
+        source = f"{'ip6' if ':' in self.address else 'ip'} saddr {self.address}"
+        with self.filtered(self.one, f"{source} meta l4proto tcp drop"):
+            self.only_fault(holder, "replies", f"but not the source {self.address}")
+        with self.filtered(self.one, f"{source} meta l4proto tcp drop; {source} {self.pings()} drop"):
+            self.wait_standing(holder, "replies", f"but not the source {self.address}")
+
+
+class NamingIpv6Test(NamingTest):
+    family = staticmethod(twin)
+
+
+class StaticTest(Faults, Example, unittest.TestCase):
+    """README.md's first example, with a server behind a router too."""
+    servers = ("one", "two", "far")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.make_large_file()
+        cls.mesh = cls.example(0)
+        cls.mesh["services"][0] |= {"check": UNCHECKED, "backends": [{"address": cls.family(server.ip)} for server in cls.farm.servers]}
+        cls.node.start_daemon(cls.mesh, timeout=START_S)
+
+    def setUp(self):
+        self.faults = []
+        self.addCleanup(self.wait_sound)
+
+    def narrow_the_router(self):
+        gateway = self.farm.gateway
+        self.change(gateway, "ip link set eth1 mtu 1400", "ip link set eth1 mtu 1500")
+
+    def test_sound_servers_get_no_syn(self):
+        with self.filtered(self.one, "tcp flags syn counter"), self.filtered(self.two, f"{self.pings()} drop; tcp flags syn counter"):
+            self.assert_stays_sound()
+            for server in (self.one, self.two):
+                self.assertIn("packets 0 ", server.output("nft list table inet test"))
+            self.assertEqual(findings(self.node, "fault"), [])
+
+    def test_narrow_paths_that_work_are_no_fault(self):
+        self.change(self.one, "ip link set eth0 mtu 1400", "ip link set eth0 mtu 1500")
+        self.narrow_the_router()
+        with self.filtered(self.two, f"{self.pings()} meta length > 1000 drop"):
+            self.assert_stays_sound()
+            self.assertEqual(findings(self.node, "fault"), [])
+
+    def test_random_loss_is_no_fault(self):
+        with switch.dropping(self.lab, switch.between(self.node.name, None, switch.EVERYTHING), percent=15):
+            self.assert_stays_sound()
+
+    def test_holes(self):
+        holes = {"before a server that ignores pings": (switch.between(None, self.one.name, switch.LARGE), f"{self.pings()} drop"),
+                 "on the way back": (switch.between(self.one.name, None, switch.LARGE), "counter")}
+        for name, (frames, rule) in holes.items():
+            with self.subTest(name), self.filtered(self.one, rule):
+                with switch.dropping(self.lab, frames):
+                    self.wait_standing(self.node, "server-mtu", f"server {self.family(self.one.ip)} carries 14.. bytes")
+                    self.only_fault(self.node, "server-mtu", "carries 14.. bytes")
+                self.wait_sound()
+
+    def test_server_that_routes_only_its_clients_back(self):
+        client, node = self.family(self.client.ip), self.family(self.node.ip)
+        self.add(self.one, "route", f"{client} via {node}")
+        with self.changed(forward="nat", backends=[{"address": self.family(self.one.ip)}]):
+            self.wait_served(self.address, port=self.port, within=WAIT_S)
+            self.assert_stays_sound()
+            self.assertEqual([found for found in findings(self.node, "fault", "warning") if found["check"] == "replies"], [])
+
+    def test_check_warns_of_addresses(self):
+        path = self.node.folder / "checked.json"
+        cases = (({"addresses": [self.family(self.lab.router.ip)], "announce": "arp"}, "addresses: .* is the default gateway's"),
+                 ({"addresses": [self.family(self.node.ip)], "announce": "arp"}, "addresses: .* is a node's own"),
+                 ({"addresses": [self.family(FLOATING)]}, "no node has or announces it"),
+                 ({"addresses": [self.family(FLOATING)], "announce": "arp"}, "^(?!.*warning)"),
+                 ({"addresses": [self.family(self.node.ip), self.family(VIP)]}, "^(?!.*warning)"))
+        for keys, words in cases:
+            with self.subTest(keys):
+                path.write_text(json.dumps({"services": [self.web(**keys)]}))
+                self.assertRegex(self.node.run([program(BUILD, "fairleadd"), "--static", path, "--check"]).stderr, f"(?s){words}")
+
+
+class StaticIpv6Test(StaticTest):
+    family = staticmethod(twin)
+
+
+if __name__ == "__main__":
+    unittest.main()
