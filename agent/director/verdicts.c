@@ -33,7 +33,8 @@ static json_t *judge(const struct director *d, uint32_t index)
 
 	for (uint32_t i = 0; i < s->backend_count && best != PASSES; i++) {
 		const struct static_backend *b = &s->backends[i];
-		const struct check_verdict *verdict = check_verdicts_find(&verdicts, s->name, b->address, b->port);
+		const struct check_verdict *verdict =
+		    mesh_server_check(s, b) ? check_verdicts_find(&verdicts, s->name, b->address, b->port) : NULL;
 		const enum state state = state_of(b, verdict);
 
 		if (state == FAILS && !failure && verdict && verdict->health.state == CHECK_DOWN)

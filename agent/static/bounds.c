@@ -13,7 +13,7 @@
 
 enum {
 	/* Up to these a text is cheap to parse, and the parser names the exact place of what is too much. */
-	SMALL_CONTAINERS = 1 << 15,
+	SMALL_CONTAINERS = 20000,
 	SMALL_VALUES = 1 << 18,
 	WORD_BYTES_MAX = 1 << 20, /* of a string or a number */
 	ITEMS_MAX = 1 << 17,      /* of one list or object: each port for TCP and for UDP */
@@ -212,7 +212,7 @@ static int check_text(const void *context, const char *text, size_t length, cons
 	bool is_small;
 
 	take_census(text, length, &c);
-	is_small = c.containers <= SMALL_CONTAINERS && c.values <= SMALL_VALUES;
+	is_small = c.containers <= SMALL_CONTAINERS && c.values <= SMALL_VALUES && c.services <= 2 * bounds->services;
 	if (c.longest_word > WORD_BYTES_MAX)
 		return refuse(name, c.longest_word, "bytes in one string or number", WORD_BYTES_MAX, "", error);
 	if (!is_small && (check_mesh(&c, bounds, name, error) || check_shape(&c, bounds, name, error)))

@@ -8,12 +8,13 @@ import unittest
 
 from balancers import Cluster
 from failover import FRONT, SOURCES
-from premises import QUICK_CHECK, WAIT_S
+from premises import QUICK_CHECK, WAIT_S, Premises
 from support import wait_for
 from lab.connections import Connections
 from lab.engine import SOCKET
 from lab.members import START_S
 from lab.servers import HTTP, LINES
+from lab.tools import BUILD, program
 
 TCP, CLOSED = {"type": "tcp", **QUICK_CHECK}, 81
 BOTH = {"one", "two"}
@@ -119,6 +120,32 @@ class RollbackTest(Changes, unittest.TestCase):
         self.assertIn("the most is 2047", self.apply([{}] * 1000000, refused=True))
         self.assertIn("more than 131072 objects", self.node.engine.ask("POST", "/services/create", {"Networks": [{}] * 1000000})[1]["message"])
         self.assertEqual(self.history(), before)
+
+
+class StaticTest(Premises, unittest.TestCase):
+    mode = "tc"
+
+    def refusal(self, *words, **options):
+        done = self.node.run([program(BUILD, "fairlead"), *words], check=False, **options)
+        self.assertNotEqual(done.returncode, 0)
+        return done.stderr
+
+    def test_static_mode_has_no_history(self):
+        self.serve([])
+        for words in ("history",), ("rollback",), ("rollback", "1"):
+            self.assertRegex(self.refusal(*words), "needs a cluster.*edit its file and run `fairlead reload`")
+        self.assertIn("--verify needs a cluster", self.refusal("apply", "-f", "-", "--verify", input="{}"))
+        self.assertIn("the most is 65535", self.refusal("apply", "-f", "-", "--dry-run", input=json.dumps({"services": [{}] * 1000000})))
+
+
+class FullTransactionTest(Changes, unittest.TestCase):
+    hosts, managers, watch_loops = 1, 1, False
+
+    def test_change_that_leaves_no_room_for_its_record(self):
+        self.apply([self.web(self.one, name=f"web{i}", port=10000 + i) for i in range(2047)])
+        self.assertEqual(len(self.last()["changes"]) + self.last()["omitted"], 2 * 2047)
+        self.node.fairlead("rollback", timeout=START_S)
+        self.assertEqual((self.export()["services"], self.last()["undoes"]), ([], 1))
 
 
 class InterruptionsTest(Changes, unittest.TestCase):

@@ -44,6 +44,8 @@ static void floods_cost_nothing(void **state)
 {
 	static const struct flood floods[] = {
 	    {MESH_OF_CLUSTER, "{'services':[", "", "{},", "", "]}", 1, 1000000, "has 1000000 services; the most is 2047"},
+	    {MESH_OF_CLUSTER, "{'services':[", "", "{'check':{}},", "", "]}", 1, 5000, "services; the most is 2047"},
+	    {MESH_OF_NODE, "{'services':[", "{'backends':[", "{'check':{}},", "]},", "]}", 16, 1024, "servers; the most is 16383"},
 	    {MESH_OF_NODE, "{'services' /* ] */ :[", "", "{}, # ]\n", "", "]}", 1, 1000000, "services; the most is 65535"},
 	    {MESH_OF_NODE, "{'services':[", "{'backends':[", "{'address':'a'},", "]},", "]}", 1000, 1000,
 	     "servers; the most is 16383"},
