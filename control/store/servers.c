@@ -303,6 +303,14 @@ json_t *servers_entry(const Fl__ServiceSpec *spec, struct error *error)
 	return steal_ptr(&entry);
 }
 
+json_t *servers_denied(const Fl__ServiceSpec *spec)
+{
+	AUTO_JSON json_t *entry = json_object();
+
+	read_row(deny_row, spec->labels, spec->n_labels, entry);
+	return json_incref(json_object_get(entry, deny_row.key));
+}
+
 json_t *servers_file(const Fl__ClusterSpec *spec)
 {
 	json_t *file = json_object();
@@ -398,6 +406,11 @@ static void write_servers(const json_t *servers, json_t *labels)
 	write_label(SERVERS_ORDER_LABEL, is_sorted ? NULL : order, LIST, labels);
 }
 
+void servers_write_denied(json_t *denied, json_t *labels)
+{
+	write_label(deny_row.label, json_array_size(denied) ? denied : NULL, deny_row.form, labels);
+}
+
 void servers_write_labels(const json_t *entry, json_t *labels)
 {
 	const char *key;
@@ -410,7 +423,7 @@ void servers_write_labels(const json_t *entry, json_t *labels)
 	BALANCING_FOR_EACH (option)
 		write_row(row_of(option), entry, labels);
 	write_row(allow_row, entry, labels);
-	write_row(deny_row, json_array_size(json_object_get(entry, "deny")) ? entry : NULL, labels);
+	servers_write_denied(json_object_get(entry, deny_row.key), labels);
 	write_row(ring_size_row, entry, labels);
 	SERVER_OPTIONS_FOR_EACH (option)
 		write_row(row_of_server_option(option), entry, labels);

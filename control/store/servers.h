@@ -27,6 +27,8 @@ bool service_has_pool(const Fl__ServiceSpec *spec);
 
 /* The service's entry of a mesh file, with its "constraints". A new reference; NULL: a label has no such form. */
 json_t *servers_entry(const Fl__ServiceSpec *spec, struct error *error);
+/* Its key "deny" alone, which a service of tasks may have too. A new reference; NULL: it has none. */
+json_t *servers_denied(const Fl__ServiceSpec *spec);
 /* A mesh file with the cluster's settings and no service. spec may be NULL. */
 json_t *servers_file(const Fl__ClusterSpec *spec);
 /* Its setting "sync". */
@@ -39,5 +41,6 @@ struct servers_limits servers_limits(const Fl__ClusterSpec *spec);
 
 /* The way back, for what the parser has accepted. labels: an object, in which these replace the labels that a file can express. */
 void servers_write_labels(const json_t *entry, json_t *labels);
+void servers_write_denied(json_t *denied, json_t *labels);
 void servers_write_cluster_labels(const json_t *file, json_t *labels);
 #endif

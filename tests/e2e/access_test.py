@@ -118,7 +118,7 @@ class Access:
             return host.fairlead("trace", "--src", f"{source}:4000", "--dst", f"{host.ip}:{port}")
         self.assertIn("kept out by line 2 of this node's access rules", trace(self.stranger.ip))
         self.assertIn("drop_access", trace(self.stranger.ip))
-        self.assertIn("kept out, not being on the service's list (fairlead.allow)", trace("203.0.113.9"))
+        self.assertIn("kept out, not being on the service's list of clients", trace("203.0.113.9"))
         self.assertIn("let in, being on the service's list", trace(self.guest.ip))
         self.assertIn("let in, as no rule is about such clients", trace(self.guest.ip, OTHER))
         self.assertIn(f"let in, as {self.lab.host(2).ip} is a node", trace(self.lab.host(2).ip))
