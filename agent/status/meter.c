@@ -250,6 +250,7 @@ static void *run(void *context)
 	struct meter *m = context;
 	uint64_t due_ms;
 
+	pthread_setname_np(pthread_self(), "meter");
 	m->history_ms = dp_now_ms();
 	do {
 		const uint64_t began_ns = dp_clock_ns(CLOCK_THREAD_CPUTIME_ID);

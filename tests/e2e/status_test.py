@@ -323,6 +323,14 @@ class ManyServersTest(Cluster, unittest.TestCase):
         self.wait_status(lambda status: {row["usable"] for row in status["services"]} == {1000 - dead}
                          and texts(status).count(f"{dead} of 1000") == services, "all are checked", within=START_S)
 
+    def meter_share(self, seconds=10):
+        """Of a core, on the holder."""
+        threads = pathlib.Path(f"/proc/{self.holder.daemon.process.pid}/task").iterdir()
+        meter = next(thread for thread in threads if (thread / "comm").read_text() == "meter\n")
+        before = int((meter / "schedstat").read_text().split()[0])
+        time.sleep(seconds)
+        return (int((meter / "schedstat").read_text().split()[0]) - before) / seconds / 1e9
+
     def test_page_with_a_thousand(self):
         self.apply_many(1, dead=30)
         self.traffic(200)
@@ -336,8 +344,10 @@ class ManyServersTest(Cluster, unittest.TestCase):
         self.keep_picture(browser, "status-1000-narrow")
 
     def test_status_with_ten_thousand(self):
-        self.apply_many(10, dead=50)
         self.traffic(200)
+        with_two = self.meter_share()
+        self.apply_many(10, dead=50)
+        print(f"the meter takes {with_two:.2%} of a core with 2 servers, and {self.meter_share():.2%} with 10,000", file=sys.stderr)
         times = []
         for _ in range(20):
             began = time.monotonic()
