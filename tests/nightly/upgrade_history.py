@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: BSD-2-Clause
+"""Managers of an earlier build apply the history, keep it in their snapshots, and have it whole after their upgrade."""
+from lab import wait_for
+from lab.meshes import SETTLE_S, found_cluster
+from lab.servers import HTTP, Farm, service
+from lab.tools import BUILD
+
+
+def play(lab, before):
+    """Returns what went wrong."""
+    found_cluster(lab, managers=3)
+    first, second, third = lab.hosts
+    farm, wrong = Farm(lab), []
+    one, two = (farm.add(name).start() for name in ("one", "two"))
+
+    def ask(host, method, path, body=None):
+        status, reply = host.engine.ask(method, f"/fairlead/{path}", body, SETTLE_S)
+        assert status == 200, reply
+        return reply
+
+    def file(name, port, target):
+        return {"services": [service(name, port, target, [one], check={"type": "tcp"})]}
+
+    def restart(host, build):
+        host.engine.stop()
+        host.use_build(build)
+        host.engine.start()
+        wait_for(lambda: host.engine.ask("PUT", "/fairlead/mesh", {"services": []}, SETTLE_S)[0] == 200, SETTLE_S, f"{host.name} is back")
+
+    def expect(what, found, expected):
+        if found != expected:
+            wrong.append(f"history: {what} is {found}, and not {expected}")
+
+    first.docker("swarm", "update", "--snapshot-interval", "5")
+    ask(first, "PUT", "mesh", file("web", 8000, HTTP))
+    ask(first, "PATCH", f"servers/{one.ip}", {"weight": 2})
+    stored = ask(first, "GET", "mesh")
+    restart(third, BUILD)
+    expect("the earlier build's state", ask(third, "GET", "mesh"), stored)
+    expect("the answer to a verified apply", third.engine.ask("PUT", "/fairlead/mesh?verify", file("web", 8000, 81), SETTLE_S)[0], 409)
+    ask(third, "PUT", "mesh", file("web", 8000, 81))
+    ask(third, "PUT", f"services/web/servers/{two.ip}", {})
+    for port in range(8001, 8011):
+        ask(first, "PUT", "mesh", file("unrecorded", port, HTTP))
+    history = ask(third, "GET", "history")
+    expect("the number of changes", len(history), 4)
+    restart(third, before)
+    for host in second, first, third:
+        restart(host, BUILD)
+        expect(f"that of {host.name}", ask(host, "GET", "history"), history)
+    ask(first, "POST", "rollback")
+    unrecorded, web = ask(second, "GET", "mesh")["services"]
+    stored["services"][0]["backends"].append(two.backend())
+    expect("the state after a rollback", (web, unrecorded["ports"][0]["published"]), (stored["services"][0], 8010))
+    return wrong
