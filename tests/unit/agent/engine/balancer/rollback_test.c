@@ -25,9 +25,11 @@ struct configuration {
 	struct service services[SERVICES];
 };
 
+enum verb { ADD, REMOVE, DRAIN, WEIGH, VERBS };
+
 /* What a rollback leaves alone. */
 struct decision {
-	enum { SETS_SERVER, SETS_STATE, SETS_WEIGHT } kind;
+	enum verb verb;
 	uint64_t number; /* the history's last one afterwards */
 	int service, server;
 	struct server result;
@@ -127,10 +129,12 @@ static void apply(void)
 
 static void decide(void)
 {
-	const int service = draw(SERVICES), server = draw(SERVERS), verb = draw(4), weight = 1 + draw(3);
-	const bool is_everywhere = verb && !draw(4), drains = draw(2);
+	const int service = draw(SERVICES), server = draw(SERVERS), weight = 1 + draw(3);
+	const enum verb verb = (enum verb)draw(VERBS);
+	const bool is_everywhere = verb != ADD && !draw(4), drains = draw(2);
 	change_planner *const planners[] = {change_put_server, change_remove_server, change_override, change_override};
-	json_t *body = verb == 2 ? json_pack("{ss}", "state", drains ? "drain" : "active") : json_pack("{si}", "weight", weight);
+	json_t *body =
+	    verb == DRAIN ? json_pack("{ss}", "state", drains ? "drain" : "active") : json_pack("{si}", "weight", weight);
 	AUTO_JSON json_t *no_rows = json_array();
 	const int err = bed_change(
 	    m.bed, planners[verb],
@@ -141,19 +145,18 @@ static void decide(void)
 	for (int i = 0; i < SERVICES; i++) {
 		struct server *b = &m.now.services[i].servers[server];
 
-		if ((i != service && !is_everywhere) || !m.now.services[i].exists || (verb && !b->exists))
+		if ((i != service && !is_everywhere) || !m.now.services[i].exists || (verb != ADD && !b->exists))
 			continue;
 		is_found = true;
-		if (verb == 0)
+		if (verb == ADD)
 			set_server(b, weight, false);
-		else if (verb == 1)
+		else if (verb == REMOVE)
 			*b = (struct server){0};
-		else if (verb == 2)
+		else if (verb == DRAIN)
 			b->drains = drains;
 		else
 			b->weight = weight;
-		m.decisions[m.decision_count++] =
-		    (struct decision){verb < 2 ? SETS_SERVER : verb - 1, bed_head(m.bed)->last, i, server, *b};
+		m.decisions[m.decision_count++] = (struct decision){verb, bed_head(m.bed)->last, i, server, *b};
 	}
 	assert_int_equal(err, is_found ? 0 : -ENOENT);
 }
@@ -165,9 +168,9 @@ static void repeat_decisions(uint64_t since)
 
 		if (d->number <= since || !m.now.services[d->service].exists)
 			continue;
-		if (d->kind == SETS_SERVER)
+		if (d->verb == ADD || d->verb == REMOVE)
 			*b = d->result;
-		else if (d->kind == SETS_STATE && b->exists)
+		else if (d->verb == DRAIN && b->exists)
 			b->drains = d->result.drains;
 		else if (b->exists)
 			b->weight = d->result.weight;
