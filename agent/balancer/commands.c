@@ -173,6 +173,22 @@ static int reload(struct cli *cli)
 	return ask(cli, cli->run_dir);
 }
 
+static int deny(struct cli *cli)
+{
+	const char *client = cli->args[cli->arg_count - 1];
+	const bool removes = cli_true(cli, "remove");
+
+	if (is_in_cluster(cli))
+		return cli_fail(cli,
+				"%s: a deny list holds on all nodes; run `fairlead deny` without --local. "
+				"For this node alone, use `drop from %.100s` in /etc/fairlead/access.rules",
+				cli->program, client);
+	return cli_fail(cli,
+			"%s: static mode blocks clients by its mesh file; %s \"%.100s\" %s the service's list \"deny\", "
+			"and run `%s reload` on each node",
+			cli->program, removes ? "remove" : "add", client, removes ? "from" : "to", cli->program);
+}
+
 static int read_running(const struct cli *cli, json_t **file, struct overrides *overrides, struct error *error)
 {
 	char path[PATH_MAX];
@@ -255,6 +271,8 @@ static const struct flag drain_flags[] = {
     {0},
 };
 
+static const struct flag deny_flags[] = {{"remove", 0, &flag_bool, "Remove the entry, and so unblock the client"}, {0}};
+
 static const struct command commands[] = {
     {"apply", "-f FILE", "Apply a mesh file to a cluster, or print what it would change", NULL, apply_flags, .on_node = compare,
      .details = "Static mode runs the file that it was started with. There, apply needs --dry-run, and prints\n"
@@ -270,6 +288,12 @@ static const struct command commands[] = {
      .on_node = override, .details = SERVER_HELP, .example = "enable web 10.99.0.12", .also = "server enable"},
     {"weight", "[SERVICE] SERVER N", "Set a server's share of new connections", NULL, NULL, 2, 3, .on_node = override,
      .details = SERVER_HELP, .example = "weight web 10.99.0.12 3", .also = "server weight"},
+    {"deny", "[SERVICE] CLIENT", "Block a client on all nodes, also on its open connections", NULL, deny_flags, 1, 2,
+     .on_node = deny,
+     .details = "CLIENT is ADDRESS, ADDRESS/LENGTH or FIRST-LAST, or several with commas between them. Without\n"
+		"SERVICE it is meant in all present services. `services` shows who is blocked. In static mode,\n"
+		"set the key \"deny\" in the mesh file, and reload.",
+     .example = "deny web 192.0.2.0/24\ndeny --remove web 192.0.2.0/24"},
     {0},
 };
 

@@ -7,7 +7,7 @@
 /* The commands of each file. */
 extern const struct command swarm_commands[], node_commands[], service_commands[], network_commands[], secret_commands[],
     container_commands[], image_commands[], volume_commands[], system_commands[], import_commands[], cluster_status_commands[];
-extern const struct command apply_commands[], history_commands[];
+extern const struct command apply_commands[], deny_commands[], history_commands[];
 
 /* --filter as the API wants it, {"name": {"value": true}}, or NULL if there is none. New. */
 json_t *cli_filters(const struct cli *cli);

@@ -18,7 +18,8 @@
 
 /* What this program adds to balancer_lists. */
 static const struct command *const cluster_lists[] = {
-    task_view_commands, apply_commands, history_commands, balancer_commands, import_commands, cluster_status_commands, NULL,
+    task_view_commands, apply_commands,  history_commands,        balancer_commands,
+    deny_commands,      import_commands, cluster_status_commands, NULL,
 };
 
 static struct command_table table;

@@ -1,6 +1,6 @@
 # `fairlead`: docker's grammar over the Engine API, and this node's data plane.
 cli_lib = static_library('cli',
-  'api.c', 'apply.c', 'balancer.c', 'cli.c', 'container.c', 'container_change.c', 'endpoint.c', 'env_file.c', 'fields.c',
+  'api.c', 'apply.c', 'balancer.c', 'cli.c', 'container.c', 'container_change.c', 'deny.c', 'endpoint.c', 'env_file.c', 'fields.c',
   'help.c', 'history.c', 'image.c', 'import.c', 'info.c', 'inspect.c', 'inspect_any.c', 'listing.c', 'logs.c', 'network.c', 'node.c',
   'prune.c', 'resolve.c', 'route.c', 'secret.c', 'spec.c', 'status.c', 'system.c',
   'tasks.c', 'tls.c', 'volume.c', 'output/frames.c', 'output/human.c', 'output/json_lines.c', 'output/progress.c',

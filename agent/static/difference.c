@@ -12,6 +12,20 @@ static bool is_list(const char *key)
 	return !strcmp(key, "services") || !strcmp(key, "backends");
 }
 
+/* Adds a line for each entry of the one list that the other lacks. */
+static void list_denied(json_t *lines, char sign, const char *place, const json_t *one, const json_t *other)
+{
+	AUTO_JSON json_t *known = json_object();
+	const json_t *client;
+	size_t i;
+
+	json_array_foreach (other, i, client)
+		json_object_set_new(known, json_string_value(client), json_true());
+	json_array_foreach (one, i, client)
+		if (!json_object_get(known, json_string_value(client)))
+			json_array_append_new(lines, json_sprintf("%c %sdeny %s", sign, place, json_string_value(client) ?: ""));
+}
+
 static void compare_keys(json_t *lines, const char *place, json_t *before, json_t *after)
 {
 	AUTO_JSON json_t *keys = json_copy(before),
@@ -27,6 +41,11 @@ static void compare_keys(json_t *lines, const char *place, json_t *before, json_
 
 		if (is_list(key) || json_equal(was, is))
 			continue;
+		if (!strcmp(key, "deny")) { /* it may have thousands of entries */
+			list_denied(lines, '-', place, was, is);
+			list_denied(lines, '+', place, is, was);
+			continue;
+		}
 		from = json_dumps(was, JSON_ENCODE_ANY);
 		to = json_dumps(is, JSON_ENCODE_ANY);
 		if (!strcmp(key, "key") || !strcmp(key, "sync_key")) /* secrets */

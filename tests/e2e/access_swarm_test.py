@@ -5,11 +5,13 @@ Who may reach a cluster's published ports: by a service's label, the same on all
 
     client1 (inside) 10.99.0.101    client2 (outside) 10.99.0.102    host1 (manager) 10.99.0.1    host2 10.99.0.2
 """
+import json
 import signal
 import unittest
 
 from knocking import Knocking
 from swarm_support import Swarm, wait_for
+from lab.tools import BUILD, program
 
 ALLOW = "fairlead.allow"
 WAIT_S = "1"  # what is let in answers in milliseconds; tried again by curl
@@ -53,6 +55,27 @@ class AccessSwarmTest(Swarm):
         self.docker("service", "update", "--detach", "--label-add", f"{ALLOW}={self.stranger.ip}", "web")
         self.wait_until(self.guest, False)
         self.wait_until(self.stranger, True)
+
+    def test_deny(self):
+        """The command replaces no task, and a rollback of the containers keeps the block."""
+        self.docker("service", "create", "--detach", "--name", "web", "--label", "fairlead.deny=192.0.2.7", "-p", "8000:80", "nginx")
+        self.docker("service", "create", "--detach", "--name", "direct", "--replicas", "0", "-p", "mode=host,published=8080,target=80", "nginx")
+        self.docker("service", "update", "--detach", "--label-add", "zone=a", "web")
+        self.running("web", 1)
+        self.wait_until(self.stranger, True)
+        tasks = self.docker("service", "ps", "-q", "web")
+        done = self.manager.run([program(BUILD, "fairlead"), "deny", self.stranger.ip])
+        self.assertEqual(done.stdout, f"+ web: deny {self.stranger.ip}\n")
+        self.assertIn("service direct stays open, because it has a port with mode=host", done.stderr)
+        self.docker("service", "rollback", "--detach", "web")
+        self.assertEqual(self.manager.engine.get("/services/web")["Spec"]["Labels"], {"fairlead.deny": f"192.0.2.7,{self.stranger.ip}"})
+        for host in self.lab.hosts:
+            self.assertTrue(self.gets_in(self.guest, host))
+            self.assertEqual([row["blocked"] for row in json.loads(host.fairlead("services", "web", "--json"))], [[self.stranger.ip, "192.0.2.7"]])
+        self.assertFalse(self.gets_in(self.stranger, self.manager))
+        self.manager.fairlead("deny", "--remove", "web", f"192.0.2.7,{self.stranger.ip}")
+        self.assertTrue(self.gets_in(self.stranger, self.manager))
+        self.assertEqual((self.manager.engine.get("/services/web")["Spec"]["Labels"], self.docker("service", "ps", "-q", "web")), ({}, tasks))
 
     def test_bad_labels(self):
         """They are refused where they are typed, and change nothing."""

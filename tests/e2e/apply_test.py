@@ -48,6 +48,7 @@ class CommandsTest(Cluster, unittest.TestCase):
             "name": "all", "ports": [{"published": "10000-20000"}, {"published": 53, "target": 5353, "protocol": "udp"}],
             "constraints": ["node.role==manager"], "addresses": [FRONT], "announce": "arp", "scheduler": "wlc", "affinity": "10m,/24",
             "max_connections": 9, "rate": 100, "eject": True, "allow": ["10.0.0.0/8", "192.0.2.7"], "forward": "nat", "sources": SOURCES[:1],
+            "deny": ["10.9.0.0/16", "2001:db8::7"],
             "timeouts": {"tcp": "2h", "udp": "9s"}, "port_reuse": False, "proxy_protocol": True, "udp_one_reply": True, "on_down": "reset",
             "hairpin": False, "ring_size": 1031, "check": check,
             "backends": [{"address": "10.99.0.9", "port": 81, "weight": 0, "state": "drain", "backup": True, "max_connections": 3},

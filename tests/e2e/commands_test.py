@@ -211,6 +211,8 @@ class ClusterTest(Walk, ClusterExample, unittest.TestCase):
     def ready_words(self, command, example):
         if command.name == "server rm":
             self.said("server", "add", "web", SPARE)
+        if command.name == "deny":
+            self.said(*words_of(command.examples[0]))
         if command.name != "rollback":
             return words_of(example)
         retries = json.loads(self.said("export"))["services"][0].get("retries", 0) % 3 + 1

@@ -142,6 +142,11 @@ static void patch_server(struct api_request *request, void *api)
 	begin(request, api, change_override, change_parameters);
 }
 
+static void patch_deny(struct api_request *request, void *api)
+{
+	begin(request, api, change_deny, change_parameters);
+}
+
 static void post_rollback(struct api_request *request, void *api)
 {
 	const bool has_target = api_query_get(api_request_query(request), "to");
@@ -222,6 +227,8 @@ struct api_routes balancer_api_routes(struct balancer_api *api)
 	    {"PUT", "/fairlead/mesh", "apply", put_mesh, 0},
 	    {"GET", "/fairlead/history", "history", get_history, 0},
 	    {"POST", "/fairlead/rollback", "rollback", post_rollback, 0},
+	    {"PATCH", "/fairlead/deny", "deny", patch_deny, 0},
+	    {"PATCH", "/fairlead/services/{service}/deny", "deny", patch_deny, 0},
 	    {"GET", "/fairlead/servers", "server ls", get_servers, 0},
 	    {"PATCH", "/fairlead/servers/{server}", "drain", patch_server, 0},
 	    {"DELETE", "/fairlead/servers/{server}", "server rm", delete_server, 0},

@@ -120,6 +120,15 @@ static int complete_backends(struct change *c, size_t index, json_t *entry)
 	return 0;
 }
 
+/* A file without "deny" does not unblock those whom `fairlead deny` has blocked, unless it prunes. */
+static void complete_denied(const struct change *c, json_t *entry)
+{
+	const Fl__Service *old = service_named(c->view, json_text(entry, "name") ?: "");
+
+	if (old && !c->prunes && !json_object_get(entry, "deny"))
+		json_object_set_new(entry, "deny", servers_denied(old->spec));
+}
+
 static int list_pruned(struct change *c)
 {
 	struct store_iterator services;
@@ -164,9 +173,11 @@ int change_apply(struct change *c)
 	json_object_foreach (stored, key, value)
 		if (!json_object_get(c->file, key) && (!c->prunes || !strcmp(key, "families")))
 			json_object_set(c->file, key, value);
-	json_array_foreach (json_object_get(c->file, "services"), i, value)
+	json_array_foreach (json_object_get(c->file, "services"), i, value) {
 		if (complete_backends(c, i, value))
 			return c->error.code;
+		complete_denied(c, value);
+	}
 	if (drop_node_keys(c))
 		return c->error.code;
 	if (c->prunes && list_pruned(c))

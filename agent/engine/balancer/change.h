@@ -25,7 +25,7 @@ struct change {
 	struct transaction *transaction;
 	struct history_draft draft;
 	char command[HISTORY_LINE_BYTES_MAX]; /* for the history */
-	bool is_of_servers;                   /* a registration, a drain or a weight */
+	bool is_of_servers;                   /* a registration, a drain, a weight or a deny */
 	uint64_t undoes;                      /* the change that it takes back; else 0 */
 	json_t *removed;                      /* an object, whose keys are the services to remove */
 	json_t *restored;                     /* by a rollback: {SERVICE: {"labels": for a new one, "overrides": TEXT}} */
@@ -46,6 +46,7 @@ typedef int change_planner(struct change *change);
 change_planner change_apply, change_put_server, change_remove_server;
 /* -EAGAIN: it needs change.servers, because only the nodes know the addresses of names, and the servers that have left. */
 change_planner change_override;
+change_planner change_deny; /* deny.c */
 /* rollback.c: undoes the last apply in force; returns to `target`; undoes `target` alone, unless others build on it. */
 change_planner change_undo_last, change_return, change_take_back;
 

@@ -95,8 +95,18 @@ static void add_keys(json_t *facts, json_t *object)
 	json_t *value;
 
 	json_object_foreach (object, key, value)
-		if (strcmp(key, "name") != 0 && strcmp(key, "backends") != 0 && strcmp(key, "services") != 0)
+		if (strcmp(key, "name") != 0 && strcmp(key, "backends") != 0 && strcmp(key, "services") != 0 &&
+		    strcmp(key, "deny") != 0)
 			json_object_set(facts, fact_name("key", key).text, value);
+}
+
+static void add_denied(json_t *facts, const json_t *denied)
+{
+	const json_t *client;
+	size_t i;
+
+	json_array_foreach (denied, i, client)
+		json_object_set_new(facts, fact_name("deny", json_string_value(client)).text, json_true());
 }
 
 static void add_servers(json_t *facts, const json_t *backends)
@@ -140,6 +150,7 @@ json_t *facts_of_service(const Fl__Service *service)
 	if (!entry || json_object_set_new(facts, FACT_SERVICE, describe_rest(service->spec)))
 		return NULL;
 	add_keys(facts, entry);
+	add_denied(facts, json_object_get(entry, "deny"));
 	add_servers(facts, json_object_get(entry, "backends"));
 	facts_visit_overrides(service->server_overrides, add_override, facts);
 	return steal_ptr(&facts);
@@ -216,11 +227,24 @@ static json_t *list_backends(json_t *facts, bool in_force)
 	return backends;
 }
 
+/* NULL: there are none. */
+static json_t *list_denied(json_t *facts)
+{
+	AUTO_JSON json_t *clients = select_kind(facts, "deny");
+	json_t *denied = json_object_size(clients) ? json_array() : NULL, *value;
+	const char *client;
+
+	json_object_foreach (clients, client, value)
+		json_array_append_new(denied, json_string(client));
+	return denied;
+}
+
 json_t *facts_entry(const char *name, json_t *facts, bool in_force)
 {
 	json_t *entry = select_kind(facts, "key");
 
 	json_object_set_new(entry, "name", json_string(name));
+	json_object_set_new(entry, "deny", list_denied(facts));
 	json_object_set_new(entry, "backends", list_backends(facts, in_force));
 	return entry;
 }
@@ -279,6 +303,10 @@ uint64_t facts_mark(const char *service, const char *kind, const char *server)
 
 size_t facts_guards(const char *service, const char *fact, uint64_t marks[2])
 {
+	if (subject_of(fact, "deny")) {
+		marks[0] = facts_mark(service, "deny", subject_of(fact, "deny"));
+		return 1;
+	}
 	if (subject_of(fact, "server")) {
 		marks[0] = facts_mark(service, "server", subject_of(fact, "server"));
 		return 1;

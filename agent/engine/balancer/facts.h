@@ -6,6 +6,7 @@
  *
  *   "service"             {"labels": those that no file expresses, "tasks": BOOL}. Without it the service does not exist
  *   "key KEY"             that key of its entry in a mesh file
+ *   "deny CLIENT"         true, for each entry of its key "deny"
  *   "order"               its servers' names
  *   "server HOST:PORT"    that backend of the entry
  *   "state HOST:PORT"     the value in force, by the file or by an override. A backend's default is left out
@@ -34,7 +35,7 @@ json_t *facts_entry(const char *name, json_t *facts, bool in_force);
 json_t *facts_settings(json_t *facts);                    /* a mesh file without services */
 json_t *facts_overrides(const char *name, json_t *facts); /* a string, as Service.server_overrides */
 
-/* The mark (control/store/history.h) of a fact. kind: "server", "state" or "weight". */
+/* The mark (control/store/history.h) of a fact. kind: "server", "deny", "state" or "weight". */
 uint64_t facts_mark(const char *service, const char *kind, const char *server);
 /* The marks that guard a fact: its own, and its server's. Returns how many. */
 size_t facts_guards(const char *service, const char *fact, uint64_t marks[2]);
