@@ -182,6 +182,7 @@ LONGER = (
     "e2e/own_clients_test.ClusterTest",  # StaticTest
     "e2e/own_ports_test",  # apply_test
     "e2e/rollback_test.InterruptionsTest",  # RollbackTest, unit tests balancer_record and balancer_rollback
+    "e2e/rollback_test.FullTransactionTest",  # RollbackTest
     *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest
     "e2e/proxy_bursts_test.XdpTest.test_nginx_stalls_before_*",  # test_nginx_stalls
     "e2e/remote_api_test.RemoteApi.test_a_reader_that_stops_*",  # unit test daemon_clients
