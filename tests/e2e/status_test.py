@@ -167,8 +167,13 @@ class FaultsTest(Cluster, unittest.TestCase):
         self.apply(addresses=[address], sources=[address])
 
     def test_address_of_another_machine(self):
+        self.add(self.two, "address", "10.99.0.77/24 dev eth0")
+        self.apply_address("10.99.0.77")
+        self.notice("critical", "10.99.0.77", self.two.output("cat /sys/class/net/eth0/address"))
+
+    def test_address_of_the_gateway(self):
         self.apply_address(self.router.ip)
-        self.notice("critical", self.router.ip)
+        self.notice("critical", self.router.ip, "gateway")
 
     def test_address_on_no_subnet(self):
         self.apply_address("192.0.2.10")
