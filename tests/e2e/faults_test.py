@@ -6,6 +6,9 @@ one without any client, `doctor` must name it, and a connection must survive a f
 """
 import contextlib
 import json
+import os
+import pathlib
+import random
 import re
 import time
 import unittest
@@ -156,7 +159,7 @@ class CuresTest(Cluster, unittest.TestCase):
             wait_for(lambda: findings(successor, "fault"), WAIT_S, "doctor misses the node")
             self.only_fault(successor, "tunnel", f"^{lost.name} .* offline; check its power, its cable")
             self.assertEqual([found for found in findings(successor, "fault", "warning") if "nft" in (found["cure"] or "")], [])
-            self.only_fault(lost, "uplink", "has no carrier")
+            self.assertIn("Link detected: no", lost.output(self.only_fault(lost, "uplink", "has no carrier")["cure"]))
 
     def test_hole_before_a_server(self):
         holder = self.serve_from_one()
@@ -229,6 +232,8 @@ class NamingTest(Cluster, unittest.TestCase):
         holder = self.serve_from_one(ports=wrong)
         wait_for(lambda: any("connection refused at port 81" in found["message"] for found in findings(holder, "warning")),
                  WAIT_S, "the check names the port")
+        cure = self.only_fault(holder, "servers", "no server takes new connections")["cure"]
+        self.assertIn("connection refused at port 81", holder.fairlead(*cure.split()[1:]))
         self.serve_from_one(ports=wrong, check=UNCHECKED)
         self.only_fault(holder, "server-port", 'connection refused at port 81; correct "target"')
         self.serve_from_one(ports=[{"published": 80}, {"published": 443}])
@@ -263,9 +268,13 @@ class StaticTest(Faults, Example, unittest.TestCase):
         self.faults = []
         self.addCleanup(self.wait_sound)
 
-    def narrow_the_router(self):
-        gateway = self.farm.gateway
-        self.change(gateway, "ip link set eth1 mtu 1400", "ip link set eth1 mtu 1500")
+    @contextlib.contextmanager
+    def small_mtu(self, server):
+        server.run("ip link set eth0 mtu 1400")
+        try:
+            yield
+        finally:
+            server.run("ip link set eth0 mtu 1500")
 
     def test_sound_servers_get_no_syn(self):
         with self.filtered(self.one, "tcp flags syn counter"), self.filtered(self.two, f"{self.pings()} drop; tcp flags syn counter"):
@@ -275,9 +284,8 @@ class StaticTest(Faults, Example, unittest.TestCase):
             self.assertEqual(findings(self.node, "fault"), [])
 
     def test_narrow_paths_that_work_are_no_fault(self):
-        self.change(self.one, "ip link set eth0 mtu 1400", "ip link set eth0 mtu 1500")
-        self.narrow_the_router()
-        with self.filtered(self.two, f"{self.pings()} meta length > 1000 drop"):
+        self.change(self.farm.gateway, "ip link set eth1 mtu 1400", "ip link set eth1 mtu 1500")
+        with self.small_mtu(self.one), self.filtered(self.two, f"{self.pings()} meta length > 1000 drop"):
             self.assert_stays_sound()
             self.assertEqual(findings(self.node, "fault"), [])
 
@@ -303,6 +311,41 @@ class StaticTest(Faults, Example, unittest.TestCase):
             self.assert_stays_sound()
             self.assertEqual([found for found in findings(self.node, "fault", "warning") if found["check"] == "replies"], [])
 
+    def test_tunnel_that_the_server_lacks(self):
+        for forward in ("ipip", "gue"):
+            keys = {"forward": forward, "addresses": [self.family(VIP)], "ports": [{"published": HTTP}]}
+            with self.subTest(forward), self.changed(backends=[{"address": self.family(self.one.ip)}], **keys):
+                self.prepare("dr", self.one)
+                self.addCleanup(self.one.reset)
+                self.wait_standing(self.node, "replies", f"not at {self.family(VIP)} by {forward}; give it that address and the tunnel")
+                self.one.unwrap()
+                try:
+                    self.wait_sound()
+                    self.assertEqual(findings(self.node, "fault"), [])
+                finally:
+                    self.one.run("tc qdisc delete dev eth0 clsact")
+
+    def test_seeded_history(self):
+        """Each step changes one condition of one server. The model lists the servers behind a hole that their MSS does not avoid."""
+        seed = int(os.environ.get("FL_SEED") or random.getrandbits(32))
+        print(f"FL_SEED={seed}")
+        chance, active = random.Random(seed), {}
+        conditions = {"hole": lambda server: switch.dropping(self.lab, switch.between(None, server.name, switch.LARGE)),
+                      "no pings": lambda server: self.filtered(server, f"{self.pings()} drop"),
+                      "small mtu": self.small_mtu}
+        with self.changed(check={"type": "tcp"}), contextlib.ExitStack() as all_conditions:
+            for _ in range(16):
+                key = (chance.choice(self.farm.servers), chance.choice(["hole", *conditions]))
+                if key in active:
+                    active.pop(key).close()
+                else:
+                    active[key] = all_conditions.enter_context(contextlib.ExitStack())
+                    active[key].enter_context(conditions[key[1]](key[0]))
+                expected = {self.family(server.ip) for server, what in active if what == "hole" and (server, "small mtu") not in active}
+                wait_for(lambda: {row["server"] for row in standing(self.node)} == expected, WAIT_S, f"the faults are {expected}")
+                self.assertEqual({found["message"] for found in findings(self.node, "fault")},
+                                 {row["text"] for row in standing(self.node)})
+
     def test_check_warns_of_addresses(self):
         path = self.node.folder / "checked.json"
         cases = (({"addresses": [self.family(self.lab.router.ip)], "announce": "arp"}, "addresses: .* is the default gateway's"),
@@ -318,6 +361,32 @@ class StaticTest(Faults, Example, unittest.TestCase):
 
 class StaticIpv6Test(StaticTest):
     family = staticmethod(twin)
+
+
+class ManyServersTest(Faults, Example, unittest.TestCase):
+    """One machine has 10,000 addresses."""
+
+    def cpu_s(self):
+        """Of the watch's thread."""
+        tasks = pathlib.Path(f"/proc/{self.node.daemon.process.pid}/task").iterdir()
+        watch, = (task for task in tasks if (task / "comm").read_text() == "ways\n")
+        return int((watch / "schedstat").read_text().split()[0]) / 1e9
+
+    def test_the_last_servers_hole_is_found(self):
+        self.faults = []
+        self.one.run("ip route add local 10.96.0.0/16 dev lo")
+        self.node.run(f"ip route add 10.96.0.0/16 via {self.one.ip}")
+        services = [{"name": f"web{number}", "ports": [{"published": 8000 + number, "target": HTTP}],
+                     "backends": [{"address": f"10.96.{number * 4 + i // 250}.{1 + i % 250}"} for i in range(1000)]} for number in range(10)]
+        with self.filtered(self.one, "ip daddr 10.96.39.250 meta length > 1400 drop; tcp flags syn ip daddr != 10.96.39.250 counter"):
+            self.node.start_daemon({"services": services}, timeout=START_S)
+            began = time.monotonic()
+            faults = wait_for(lambda: standing(self.node), START_S, "the node lists a fault", every=0.5)
+            took_s = time.monotonic() - began
+            print(f"{self.id()}: listed after {took_s:.0f} s, in which the watch used {100 * self.cpu_s() / took_s:.1f} % of a core")
+            self.assertEqual([(row["check"], row["server"]) for row in faults], [("server-mtu", "10.96.39.250")])
+            self.assertIn("packets 0 ", self.one.output("nft list table inet test"))
+            self.only_fault(self.node, "server-mtu", "10.96.39.250 carries 1400 bytes")
 
 
 if __name__ == "__main__":
