@@ -172,7 +172,7 @@ class StaticTest(Walk, Example, unittest.TestCase):
         cls.node.start_daemon(cls.mesh, timeout=WAIT_S)
         of_cluster = [name for name, command in balancer_commands(FAIRLEAD).items() if "--local" not in command.options]
         cls.refusals = {name: "needs a cluster" for name in of_cluster if not name.startswith("import")}
-        cls.refusals.update({name: "mesh file" for name in balancer_commands(FAIRLEAD) if name == "deny"})
+        cls.refusals["deny"] = "mesh file"
 
     def serving_node(self):
         return self.node
