@@ -333,11 +333,11 @@ class LateAddressTest(Boots, unittest.TestCase):
         with ThreadPoolExecutor() as pool:
             started = pool.submit(self.host.start_daemon, None, ("--uplink", "eth0"), 2 * WAIT_S)
             try:
-                wait_for(lambda: f"peer {self.node.ip}" in self.host.daemon.log(since), WAIT_S, "the node has given its peer up")
+                wait_for(lambda: f"peer {self.node.name} (" in self.host.daemon.log(since), WAIT_S, "the node has given its peer up")
             finally:
                 self.host.run(ADDRESS_BACK)
             started.result()
-        reports = re.findall(r"peer \S+ (.*)", self.host.daemon.log(since).split("info  ready")[0])
+        reports = re.findall(r"peer \S+ \(\S+\) (.*)", self.host.daemon.log(since).split("info  ready")[0])
         self.assertEqual(reports[-1], "has sent all its flows")
 
 

@@ -34,7 +34,7 @@ NAME = "pool.test"
 
 def plain(message):
     """Without the name of the program, the file and the node, and with one form for the position of the service "web"."""
-    message = re.sub(r"^(fairleadd?: |\S+Z (info|warn) +|Error response from daemon: )+| \(on host2\)$", "", message.strip())
+    message = re.sub(r"^(fairleadd?: |\S+Z (info|warn|error) +|warning: |Error response from daemon: )+| \(on host2\)$", "", message.strip())
     message = re.sub(r"(\S*mesh\.json|the mesh file): ", "", message)
     return re.sub(r'services\[(0|"web")\]|service web', "WEB", message)
 
@@ -243,7 +243,7 @@ class SameFilesTest(Modes, unittest.TestCase):
         for entry, keys in cases:
             self.load(entry, vips=[VIP])
             expected += keys
-            self.wait_all(lambda host: re.findall(r'"([\w.]+)" has no effect', " ".join(self.logged(host, "Z warn "))), expected)
+            self.wait_all(lambda host: re.findall(r'"([\w.]+)" has no effect', " ".join(self.logged(host, "^warning: |Z warn "))), expected)
 
     def test_server_on_the_node_outlives_a_link_local_address(self):
         """The kernel lists an address of a narrower scope first. The program listens on the uplink's own address alone."""
