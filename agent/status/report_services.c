@@ -25,6 +25,7 @@ struct standing {
 struct tally {
 	json_t *service;
 	uint32_t total, usable, backups, faulty, starting;
+	uint32_t named; /* its servers in the file of names */
 	uint64_t open;
 	float rates[RATES];
 	double ports_used;
@@ -219,6 +220,8 @@ static void close_tally(const struct reporting *r, const char *name, struct tall
 
 	if (pool && r->servers.pools)
 		tally_servers(r, &r->servers.pools[pool], tally);
+	if (!tally->total) /* an apply that adds or removes the service writes the names and the tables at different moments */
+		tally->total = tally->starting = tally->named;
 	json_object_del(tally->service, "pool");
 	json_object_del(tally->service, "tally");
 	json_object_update_new(tally->service,
@@ -230,11 +233,20 @@ static void close_tally(const struct reporting *r, const char *name, struct tall
 			    "service %s: flows hold over %.0f %% of fullnat's source ports", name, 100 * PORTS_USED_MAX);
 }
 
+/* NULL: no frontend leads to the service. */
+static struct tally *tally_of(const json_t *services, struct tally *tallies, const char *name)
+{
+	const json_int_t at = json_number_or(json_object_get(services, name), "tally", -1);
+
+	return at < 0 ? NULL : &tallies[at];
+}
+
 json_t *report_services(const struct reporting *r)
 {
 	AUTO_JSON json_t *services = json_object();
-	size_t task_count, listed = 0, number = 0;
+	size_t task_count, server_count, listed = 0, number = 0;
 	const struct names_backend *tasks = names_backends(r->names, &task_count);
+	const struct names_backend *servers = names_servers(r->names, &server_count);
 	struct tally *tallies;
 	const char *name;
 	json_t *service;
@@ -250,10 +262,16 @@ json_t *report_services(const struct reporting *r)
 	}
 	list_servers(r, services, FAULTY, &listed);
 	for (size_t i = 0; i < task_count; i++) {
-		const json_int_t at = json_number_or(json_object_get(services, tasks[i].service), "tally", -1);
+		struct tally *tally = tally_of(services, tallies, tasks[i].service);
 
-		if (at >= 0)
-			tally_task(r, &tasks[i], &tallies[at], &listed);
+		if (tally)
+			tally_task(r, &tasks[i], tally, &listed);
+	}
+	for (size_t i = 0; i < server_count; i++) {
+		struct tally *tally = tally_of(services, tallies, servers[i].service);
+
+		if (tally)
+			tally->named++;
 	}
 	list_servers(r, services, UNUSED, &listed);
 	if (r->detail == STATUS_DETAILED)

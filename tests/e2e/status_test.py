@@ -290,7 +290,7 @@ class HealthyTest(Cluster, unittest.TestCase):
         self.farm.route(self.lab.hosts)
 
         def watch(host):
-            while not is_over.wait(0.2):
+            while not is_over.wait(0.05):
                 done = self.ask(host=host)
                 seen.append((done.returncode, changes[-2:], done.stdout))
         watchers = [threading.Thread(target=watch, args=(host,)) for host in self.lab.hosts[:2]]
@@ -301,14 +301,16 @@ class HealthyTest(Cluster, unittest.TestCase):
             ends = time.monotonic() + HEALTHY_S
             while time.monotonic() < ends:
                 changes.append(self.change_something(chance))
-                time.sleep(chance.choice((0, 0.3, 2, 5)))
+                time.sleep(chance.choice((0, 0, 0.3, 0.3, 1, 5)))
         finally:
             is_over.set()
             for watcher in watchers:
                 watcher.join()
         print(f"{len(changes)} changes, {len(seen)} looks, {len(arrivals.all)} clients", file=sys.stderr)
         self.assertGreater(len(seen), HEALTHY_S // 2)
-        self.assertFalse("\n".join([f"after {after}: {screen}" for code, after, screen in seen if code][:3]))
+        by_verdict = {screen.partition("\n")[0]: f"after {after}: {screen}" for code, after, screen in seen if code}
+        if by_verdict:
+            self.fail("\n".join(by_verdict.values()))
 
 
 class ManyServersTest(Cluster, unittest.TestCase):
