@@ -46,7 +46,7 @@ class SurvivalTest(Asking, Premises, unittest.TestCase):
         mesh = self.mesh(hosts, sources=[FRONT])
         for host in hosts:
             host.start_daemon(mesh, ("--metrics-addr", METRICS), 3 * WAIT_S)
-        wait_for(lambda: f"ok: connections would survive the loss of this node: {peer.ip}" in self.doctor(), WAIT_S, "doctor is content")
+        wait_for(lambda: f"ok: connections would survive the loss of this node: node {peer.ip}" in self.doctor(), WAIT_S, "doctor is content")
         for frames, reason, words in ((switch.port("tcp", SYNC_PORT), "no_copies", "warning: .* open the TCP port"),
                                       (switch.port("tcp", HTTP), "peer_unserved", f"warning: .* {peer.ip} .* lacks"),
                                       (switch.NEIGHBOURS, "peer_cut_off", f"warning: .* {peer.ip} .* loses frames")):
