@@ -160,6 +160,11 @@ LONGER = (
     "e2e/failover_local_test.ServersOnNodesTest.test_connections_survive_each_*",  # test_successors_own_server_*
     "e2e/failover_local_test.VpnClientsTest",
     "e2e/failover_test.EcmpTest",  # PairTest, unit test director_failover
+    "e2e/access_swarm_test.AccessSwarmTest.test_deny",  # test_label, deny_test.ClusterTest
+    "e2e/deny_test.ClusterTest.test_longest_lists",  # access6
+    "e2e/deny_test.OlderNodeTest",  # mesh_balancing
+    "e2e/deny_test.StaticTest",  # ClusterTest
+    "e2e/log_test.StaticPairTest",  # ClusterTest, static_mode
     "e2e/failover_test.OldPeerTest",  # upgrade_test
     "e2e/failover_test.PairTest.test_nodes_reboot_*",  # test_holder_loses_power
     "e2e/failover_test.PairTest.test_server_stays_*",  # unit test director_stale_copies
