@@ -58,8 +58,14 @@ json_t *director_verdicts(const struct director *d)
 {
 	json_t *all = json_object();
 
-	for (uint32_t i = 0; i < d->mesh->service_count; i++)
-		if (!d->mesh->services[i].is_reply_only && !d->mesh->services[i].is_leaving)
-			json_object_set_new(all, d->mesh->services[i].name, judge(d, i));
+	for (uint32_t i = 0; i < d->mesh->service_count; i++) {
+		json_t *verdict;
+
+		if (d->mesh->services[i].is_reply_only || d->mesh->services[i].is_leaving)
+			continue;
+		verdict = judge(d, i);
+		json_object_set_new(verdict, "address_fault", json_string(supervisor_address_fault(d->supervisor, i)));
+		json_object_set_new(all, d->mesh->services[i].name, verdict);
+	}
 	return all;
 }

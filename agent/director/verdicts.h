@@ -14,6 +14,6 @@
  */
 #include "agent/director/internal.h"
 
-/* A new object: {SERVICE: {"state": STATE, "reason": of a failure, if there is one}}. */
+/* A new object: {SERVICE: {"state": STATE, "reason": of a failure, "address_fault": TEXT}}. The last two may be absent. */
 json_t *director_verdicts(const struct director *d);
 #endif

@@ -167,6 +167,18 @@ void supervisor_review(struct supervisor *s)
 	review->written = json_incref(faults);
 }
 
+const char *supervisor_address_fault(const struct supervisor *s, uint32_t index)
+{
+	const char *name = s->mesh->services[index].name;
+	const json_t *row;
+	size_t i;
+
+	json_array_foreach (s->review.written, i, row)
+		if (json_text(row, "address") && !strcmp(json_text(row, "service") ?: name, name))
+			return json_text(row, "text");
+	return NULL;
+}
+
 static bool is_a_daemons(const struct supervisor *s)
 {
 	return s->options.mode == SUPERVISOR_STATIC || s->options.mode == SUPERVISOR_CLUSTER;

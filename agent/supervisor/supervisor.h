@@ -87,6 +87,8 @@ struct check_verdicts supervisor_verdicts(const struct supervisor *supervisor, u
  * The supervisor owns it. NULL: there are none.
  */
 json_t *supervisor_problems(const struct supervisor *supervisor, uint32_t index);
+/* Why one of that service's addresses, or a floating one, cannot work; borrowed until the next review. NULL: all can. */
+const char *supervisor_address_fault(const struct supervisor *supervisor, uint32_t index);
 /* Brings those, and the file of faults.h, up to date now. In a daemon, supervisor_work does so once a second. */
 void supervisor_review(struct supervisor *supervisor);
 

@@ -91,6 +91,17 @@ class RollbackTest(Changes, unittest.TestCase):
                 self.assertEqual(self.export(), before)
         wait_for(lambda: self.answers() == [BOTH] * 3, WAIT_S, "both servers serve")
 
+    def test_verify_undoes_an_address_that_cannot_work(self):
+        good = self.lines(self.one, check=TCP)
+        self.apply([good], floating=SOURCES[:1])
+        self.add(self.two, "address", "10.99.0.77/24 dev eth0")
+        before = self.export()
+        for address, why in (("10.99.0.255", "broadcast"), ("192.0.2.10", "no subnet"), ("10.99.0.77", "another machine")):
+            done = self.run_on(None, "apply", "--verify", "-f", "-", input=json.dumps({"services": [good | {"addresses": [address]}]}))
+            self.assertEqual(done.returncode, 1, done.stderr)
+            self.assertRegex(done.stderr, f"has an address that cannot work: .*{address} .*{why}.* has been undone")
+            self.assertEqual(self.export(), before)
+
     def test_verify_says_what_it_cannot_know(self):
         self.apply([self.web(self.one)])
         self.assertIn("nothing has tried its servers", self.apply([self.web(self.one, scheduler="rr")], "--verify"))

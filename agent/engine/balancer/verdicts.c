@@ -49,6 +49,9 @@ static struct verdict judge_node(const json_t *was, const json_t *is)
 	const char *why = json_text(is, "reason") ?: "it has no active server";
 	const char *lack = says(is, "backups") ? "has only its backups" : "does not serve";
 
+	if (json_text(is, "address_fault") &&
+	    !json_equal(json_object_get(is, "address_fault"), json_object_get(was, "address_fault")))
+		return verdict_of(FAILS, "has an address that cannot work: %s", json_text(is, "address_fault"));
 	if (says(is, "pending"))
 		return verdict_of(PENDING, "has no result of its checks yet, so it may not serve");
 	if (level_of(is) == 2)

@@ -6,7 +6,7 @@
  * manager's own trials. The first row that holds decides. Pure.
  *
  *   fails       a director has lost its servers or is left with backups; it is new to the service, and all of them fail;
- *               or they refuse the trials at a port
+ *               they refuse the trials at a port; or it has got an address that cannot work
  *   pending     a director or a trial has no result yet
  *   failed      a director has no usable server, and had none before
  *   unknown     no server answers the trials at a port, or no director tells
