@@ -29,7 +29,7 @@ if cmocka_dep.found()
       timeout: 300)
   endforeach
   store_format = executable('test_store_format', 'store/format_test.c', dependencies: [store_dep, unit_deps])
-  foreach commit, fields : {'6699dbd': '987', 'c1a4dab5': '1086'}
+  foreach commit, fields : {'6699dbd': '987', 'c1a4dab5': '1086', '9bc188d2': '1091'}
     test('store_format_' + commit, store_format, args: [fields, files('store' / commit + '.entry', 'store' / commit + '.snapshot')])
   endforeach
   foreach name : ['random', 'scale', 'nomem']
