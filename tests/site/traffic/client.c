@@ -156,7 +156,7 @@ static int dial(struct client *client, enum kind kind, const struct addrinfo *to
 }
 
 /*
- * A rush has no TIME-WAIT, so the kernel may reuse a port within microseconds. Linux drops a SYN that meets the last ACK of the
+ * A rush overflows TIME-WAIT, so a port may be reused within microseconds. Linux drops a SYN that meets the last ACK of the
  * port's former connection (SKB_DROP_REASON_TCP_CLOSE), with or without a balancer. So the client takes another port.
  */
 static struct connection *begin(struct client *client, enum kind kind, const struct addrinfo *to, double lifetime_s)
