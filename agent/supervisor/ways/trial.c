@@ -216,11 +216,11 @@ static void weigh(struct suspicion *suspicion, const struct shot *shot, bool has
 {
 	if (is_proven(suspicion))
 		return;
-	if (shot->result != SHOT_LOST)
-		suspicion->is_dismissed = true;
-	else if (has_control)
+	if (has_control)
 		suspicion->strikes++;
-	else if (++suspicion->voids >= VOIDS_MAX)
+	else
+		suspicion->voids++;
+	if (shot->result != SHOT_LOST || suspicion->voids >= VOIDS_MAX)
 		suspicion->is_dismissed = true;
 }
 

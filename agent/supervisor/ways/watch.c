@@ -213,6 +213,7 @@ static void take_trial(const struct pass *pass, struct way *way)
 		way->verdict.is_astray = false;
 	way->verdict.silent_port = 0;
 	memory->harmless = screening->is_silent ? 0 : screening->lost & (uint8_t)~explained_losses(&way->verdict);
+	memory->was_reached |= way->is_reached;
 	memory->tried_ms = dp_now_ms();
 }
 
