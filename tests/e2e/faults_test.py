@@ -13,6 +13,7 @@ import re
 import time
 import unittest
 
+from dpdk_test import needs_dpdk
 from failing_servers_test import ClusterExample, Example
 from failover import Balancers
 from premises import WAIT_S, body_of
@@ -191,6 +192,11 @@ class CuresTest(Cluster, unittest.TestCase):
 
 class CuresIpv6Test(CuresTest):
     family = staticmethod(twin)
+
+
+@needs_dpdk
+class CuresDpdkTest(CuresTest):
+    mode = "dpdk"
 
 
 class NamingTest(Cluster, unittest.TestCase):
