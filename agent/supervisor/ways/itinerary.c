@@ -2,7 +2,7 @@
 /*
  * Each line begins with its key, and belongs to the last service:
  *
- *   service NAME CHECKED ALONE BY_ARP NAMES_FRONTENDS     the four are 0 or 1
+ *   service NAME CHECKED ALONE BY_ARP NAMES_FRONTENDS CHECKS_FIRST_PORT     these five are 0 or 1
  *   port PUBLISHED TARGET
  *   frontend ADDRESS, source ADDRESS, gateway ADDRESS
  */
@@ -87,18 +87,26 @@ static void print_ports(FILE *file, const struct static_service *s)
 	}
 }
 
+static bool connects_to_first_port(const struct check_spec *check)
+{
+	if (!check || check->request.port || ip_address_is_set(check->address))
+		return false;
+	return check->request.type == CHECK_TCP || check->request.type == CHECK_HTTP || check->request.type == CHECK_HTTPS;
+}
+
 static void print_service(FILE *file, const struct mesh *mesh, const struct static_service *s, const struct gateways *floating)
 {
-	bool is_checked = true, has_nat = false;
+	bool is_checked = true, checks_first_port = true, has_nat = false;
 
 	for (const struct static_backend *b = s->backends; b < s->backends + s->backend_count; b++) {
 		const struct check_spec *check = mesh_server_check(s, b);
 
 		is_checked &= check && check->request.type != CHECK_NONE;
+		checks_first_port &= connects_to_first_port(check);
 		has_nat |= b->forward == LB_FORWARD_NAT;
 	}
-	fprintf(file, "service %s %d %d %d %d\n", s->name, is_checked, is_alone(mesh),
-		s->balancing.announce == BALANCING_ANNOUNCE_ARP, mesh_address_count(s) != 0);
+	fprintf(file, "service %s %d %d %d %d %d\n", s->name, is_checked, is_alone(mesh),
+		s->balancing.announce == BALANCING_ANNOUNCE_ARP, mesh_address_count(s) != 0, checks_first_port);
 	print_ports(file, s);
 	print_frontends(file, "frontend", mesh, s);
 	for (uint32_t i = 0; i < s->source_count && i < ITINERARY_ADDRESSES_MAX; i++)
@@ -127,15 +135,16 @@ int itinerary_write(const char *run_dir, const struct mesh *mesh, struct error *
 static bool read_service(struct itinerary *itinerary, const char *line)
 {
 	struct itinerary_service s = {0};
-	char flags[4];
+	char flags[5];
 
-	if (sscanf(line, "service %63s %c %c %c %c", s.name, &flags[0], &flags[1], &flags[2], &flags[3]) != 5)
+	if (sscanf(line, "service %63s %c %c %c %c %c", s.name, &flags[0], &flags[1], &flags[2], &flags[3], &flags[4]) != 6)
 		return false;
 	s.hash = ring_name(s.name, strlen(s.name));
 	s.is_checked = flags[0] == '1';
 	s.is_alone = flags[1] == '1';
 	s.is_by_arp = flags[2] == '1';
 	s.names_frontends = flags[3] == '1';
+	s.checks_first_port = flags[4] == '1';
 	return ARRAY_ADD(itinerary->services, itinerary->count, s);
 }
 

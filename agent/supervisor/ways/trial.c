@@ -369,6 +369,8 @@ static struct shot knock_at(const struct way *way, uint32_t index)
 {
 	struct shot shot = from_node(way, SHOT_SYN, 0);
 
+	if (way->trusts_check && way_port(way, index) == way_port(way, 0))
+		return (struct shot){0};
 	if (has_traffic_shot(way) && is_tried_as_traffic(way))
 		shot = as_traffic(way, SHOT_SYN);
 	shot.to_port = way->entry.forward >= LB_FORWARD_DR ? way->service->published[index] : way_port(way, index);

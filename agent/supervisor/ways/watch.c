@@ -72,8 +72,9 @@ static bool has_fault(const struct way_verdict *verdict)
 
 static uint64_t identity_of(const struct way *way)
 {
-	const uint64_t words[] = {way->service->hash, ring_name(&way->server, sizeof(way->server)), way->entry.port_be,
-				  way->entry.forward, ring_name(way->service->targets, sizeof(way->service->targets))};
+	const uint64_t words[] = {way->service->hash + way->service->checks_first_port,
+				  ring_name(&way->server, sizeof(way->server)), way->entry.port_be, way->entry.forward,
+				  ring_name(way->service->targets, sizeof(way->service->targets))};
 
 	return ring_name(words, sizeof(words));
 }
@@ -96,6 +97,7 @@ static void add_way(struct pass *pass, uint32_t id)
 	}
 	if (memory->identity != identity_of(way))
 		*memory = (struct memory){.identity = identity_of(way)};
+	way->trusts_check = way->service->checks_first_port;
 	way->mss = memory->mss;
 	way->verdict = memory->verdict;
 	pass->screenings[pass->count++] = (struct screening){.way = way};
@@ -150,6 +152,11 @@ static bool relies_on_trial(const struct memory *memory, const struct screening 
 	return memory->harmless || screening->is_silent || way_size(screening->way) < way_size(&without_mss);
 }
 
+static bool has_unchecked_port(const struct way *way)
+{
+	return way->service->port_count > (way->trusts_check ? 1U : 0U);
+}
+
 static enum need need_of(const struct memory *memory, const struct screening *screening)
 {
 	const struct way *way = screening->way;
@@ -160,7 +167,7 @@ static enum need need_of(const struct memory *memory, const struct screening *sc
 		return NEED_VERDICT;
 	if (way->verdict.refusing_port || (has_fault(&way->verdict) && !memory->serves_clients))
 		return NEED_REVIEW;
-	if (expects_syns && !memory->has_knocked)
+	if (expects_syns && !memory->has_knocked && has_unchecked_port(way))
 		return NEED_FIRST_KNOCK;
 	if (screening->is_silent && !expects_syns)
 		return NEED_NONE;

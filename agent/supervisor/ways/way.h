@@ -28,8 +28,9 @@ struct way {
 	 * service's address. `to` is not set if that is no other than the node's own, or its answer would go to another node.
 	 */
 	struct shot as_traffic;
-	uint16_t mss;    /* the server's; 0: not known */
-	bool is_reached; /* a trial's as_traffic was answered */
+	uint16_t mss;      /* the server's; 0: not known */
+	bool trusts_check; /* for the port that its check connects to */
+	bool is_reached;   /* a trial's as_traffic was answered */
 	struct way_verdict verdict;
 };
 
