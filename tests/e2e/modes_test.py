@@ -233,7 +233,7 @@ class SameFilesTest(Modes, unittest.TestCase):
         cases = [
             (web(self.one, protocols=udp, **for_tcp), ["max_connections", "port_reuse", "timeouts.tcp"]),
             (web(self.one, **for_tcp), ["timeouts.udp"]),
-            (web(limited, protocols=udp), ["max_connections"]),
+            (web(limited, protocols=udp) | {"name": "other"}, ["max_connections"]),  # a log folds equal warnings
             (web(self.one, protocols=both, **for_tcp), []),
             (web(self.one, protocols=udp, udp_one_reply=False, udp_per_datagram=True), ["udp_one_reply"]),
             (web(by_nat, self.two, protocols=both, **for_fullnat), []),
