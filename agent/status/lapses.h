@@ -13,7 +13,9 @@ static inline bool lapse_of_holder(const struct dp_address *address)
 
 static inline bool lapse_of_copies(const struct dp_sync_peer *peer)
 {
-	return !peer->is_down && (peer->state != DP_SYNC_CURRENT || !peer->is_subscribed);
+	if (peer->is_down || peer->state == DP_SYNC_COPYING)
+		return false;
+	return peer->state != DP_SYNC_CURRENT || !peer->is_subscribed;
 }
 
 /* A single balancer has promised no failover. */

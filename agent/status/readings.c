@@ -22,6 +22,7 @@ const struct refusal refusals[REFUSALS] = {
     {LB_REASON_DROP_NO_BACKEND, NULL, NULL},
     {LB_REASON_SOCKET_REFUSED, NULL, NULL},
     {LB_REASON_VIP_REFUSED, NULL, NULL},
+    {LB_REASON_DROP_RATE, NULL, NULL},
     {LB_REASON_SERVERS_FULL, "all servers of a service have their max_connections", "fairlead backends   # add a server"},
     {LB_REASON_TASKS_FULL, "all tasks of a service have their max-connections", "fairlead backends   # scale the service"},
     {LB_REASON_DROP_SOURCE_PORTS, "fullnat has no free source port", "fairlead export   # add an address to \"sources\""},

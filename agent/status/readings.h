@@ -32,10 +32,10 @@ enum lapse {
 /* A reason to turn a client away, by the verdict of its packet. */
 struct refusal {
 	uint32_t verdict; /* enum lb_reason */
-	const char *why;  /* completes "clients are turned away, because"; NULL: the service's own state tells it */
+	const char *why;  /* completes "clients are turned away, because"; NULL: as configured, or the service's state tells it */
 	const char *cure;
 };
-enum { REFUSALS = 10 };
+enum { REFUSALS = 11 };
 extern const struct refusal refusals[REFUSALS];
 
 /* A second, over the last 3 to 6 s. */

@@ -43,17 +43,37 @@ static bool has_lasted(const struct reporting *r, enum lapse lapse)
 	return r->readings->lapse_since_ms[lapse] && dp_now_ms() >= r->readings->lapse_since_ms[lapse] + GRACE_MS;
 }
 
-static void add_faults(const struct reporting *r, const json_t *faults)
+static bool have_same(const json_t *a, const json_t *b, const char *key)
+{
+	return json_equal(json_object_get(a, key), json_object_get(b, key));
+}
+
+/* A hole only stalls large transfers. Any other fault of a way fails clients once each usable server has it. */
+static bool fails_clients(const json_t *fault, const json_t *faults, const json_t *services)
+{
+	const char *check = json_text(fault, "check") ?: "";
+	const json_t *service = json_object_get(services, json_text(fault, "service") ?: ""), *other;
+	AUTO_JSON json_t *servers = json_object();
+	size_t i;
+
+	if (!strcmp(check, "address"))
+		return true;
+	if (!json_text(fault, "server") || !strcmp(check, "server-mtu") || !json_is_true(json_object_get(service, "serves")))
+		return false;
+	json_array_foreach (faults, i, other)
+		if (have_same(fault, other, "check") && have_same(fault, other, "service"))
+			json_object_set_new(servers, json_text(other, "server"), json_true());
+	return (json_int_t)json_object_size(servers) >= json_number_or(service, "usable", 0);
+}
+
+static void add_faults(const struct reporting *r, const json_t *faults, const json_t *services)
 {
 	const json_t *fault;
 	size_t i;
 
-	json_array_foreach (faults, i, fault) {
-		const bool is_of_address = !strcmp(json_text(fault, "check") ?: "", "address");
-
-		problem_add(r->problems, is_of_address ? STATUS_CRITICAL : STATUS_WARNING, json_text(fault, "service"),
-			    json_text(fault, "cure"), "%s", json_text(fault, "text") ?: "");
-	}
+	json_array_foreach (faults, i, fault)
+		problem_add(r->problems, fails_clients(fault, faults, services) ? STATUS_CRITICAL : STATUS_WARNING,
+			    json_text(fault, "service"), json_text(fault, "cure"), "%s", json_text(fault, "text") ?: "");
 }
 
 static bool has_fault(const json_t *faults, const char *address)
@@ -67,6 +87,7 @@ static bool has_fault(const json_t *faults, const char *address)
 	return false;
 }
 
+/* A route is withdrawn for a drain, or for a cause that is a problem by itself. */
 static void judge_address(const struct reporting *r, const struct dp_address *a, const char *text)
 {
 	if (!strcmp(a->conflict, "local"))
@@ -78,8 +99,6 @@ static void judge_address(const struct reporting *r, const struct dp_address *a,
 	else if (a->state == DP_ADDRESS_NO_LINK && (a->holder_be || has_lasted(r, LAPSE_HOLDER)))
 		problem_add(r->problems, STATUS_WARNING, NULL, "fairlead doctor",
 			    "address %s: no interface with a carrier is on its subnet", text);
-	else if (a->state == DP_ADDRESS_WITHDRAWN && has_lasted(r, LAPSE_HOLDER))
-		problem_add(r->problems, STATUS_WARNING, NULL, "fairlead doctor", "address %s: its route is withdrawn", text);
 }
 
 /* The daemon's own fault of an address has the cure. */
@@ -152,19 +171,33 @@ static json_t *report_peers(const struct reporting *r, const struct dp_sync *syn
 	return peers.rows;
 }
 
+/* The text has the successor's address, and a status calls nodes by their names. */
+static json_t *survival_text(const struct reporting *r, const struct dp_survival *survival, const struct dp_sync *sync)
+{
+	const struct dp_survival_text said = dp_survival_text(survival);
+	const struct ip_address_text peer = ip_address_text(survival->peer);
+	const char *at = ip_address_is_set(survival->peer) ? strstr(said.text, peer.text) : NULL;
+
+	for (uint32_t i = 0; at && i < sync->peer_count; i++)
+		if (ip_address_equals(sync->peers[i].address, survival->peer))
+			return json_sprintf("%.*s%s%s", (int)(at - said.text), said.text, name_of(r, sync->peers[i].vtep_be).text,
+					    at + strlen(peer.text));
+	return json_string(said.text);
+}
+
 /* A configuration that copies no flows, or moves no address, has not asked for more. */
 static json_t *report_survival(const struct reporting *r, const struct dp_sync *sync)
 {
 	const struct dp_survival survival = dp_survival_read(r->pin_dir);
-	const struct dp_survival_text said = dp_survival_text(&survival);
+	AUTO_JSON json_t *text = survival_text(r, &survival, sync);
 	const bool is_as_configured = survival.reason == DP_SURVIVAL_CONFIGURATION && !(sync->peer_count && r->addresses->count);
 
 	if (survival.reason == DP_SURVIVAL_NO_SERVERS)
 		return json_null();
 	if (lapse_of_survival(&survival) && !is_as_configured && has_lasted(r, LAPSE_SURVIVAL))
-		problem_add(r->problems, STATUS_WARNING, NULL, NULL, "%s", said.text);
-	return json_pack("{sb ss ss}", "survives", survival.reason == DP_SURVIVAL_ASSURED, "reason",
-			 dp_survival_name(survival.reason), "text", said.text);
+		problem_add(r->problems, STATUS_WARNING, NULL, NULL, "%s", json_string_value(text) ?: "");
+	return json_pack("{sb ss sO}", "survives", survival.reason == DP_SURVIVAL_ASSURED, "reason",
+			 dp_survival_name(survival.reason), "text", text);
 }
 
 static void judge_flow_table(const struct reporting *r)
@@ -226,15 +259,16 @@ static json_t *compose(const struct reporting *r)
 {
 	const uint32_t vtep_be = dp_view_tables(r->view)->config->vtep_be;
 	AUTO_JSON json_t *faults = faults_read(r->run_dir);
+	json_t *services = report_services(r);
 	struct dp_sync sync;
 	json_t *report;
 
 	if (!dp_sync_read(r->pin_dir, &sync))
 		sync = (struct dp_sync){0};
-	add_faults(r, faults);
+	add_faults(r, faults, services);
 	judge_node(r);
 	report = json_pack("{ss* ss so so so so sb sO}", "name", names_node_of_vtep(r->names, vtep_be), "address",
-			   ip_address_text(dp_vtep_address(r->pin_dir, vtep_be)).text, "services", report_services(r), "addresses",
+			   ip_address_text(dp_vtep_address(r->pin_dir, vtep_be)).text, "services", services, "addresses",
 			   report_addresses(r, faults), "peers", report_peers(r, &sync), "survival", report_survival(r, &sync),
 			   "copies", sync.peer_count != 0, "problems", r->problems);
 	if (report && r->readings)

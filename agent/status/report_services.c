@@ -1,16 +1,22 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* A node's services, with the states and the traffic of their backends. */
+#include <arpa/inet.h>
 #include <string.h>
 
 #include "agent/status/problem.h"
 #include "agent/status/rates.h"
 #include "agent/status/report_parts.h"
 #include "control/base/json_auto.h"
+#include "dataplane/clock.h"
 #include "lbtables/mesh/lb_backend.h"
 
 #define PORTS_USED_MAX 0.8
 
-enum { FRONTENDS_MAX = 8 }; /* that a service lists */
+enum {
+	FRONTENDS_MAX = 8,  /* that a service lists */
+	REFUSAL_TICKS = 5,  /* of about a second, for which an ICMP error counts */
+	OPEN_PORTS_MAX = 8, /* in a longer range, as of RTP, a healthy server has closed ports */
+};
 
 static const char starting[] = "starting";
 
@@ -19,6 +25,7 @@ struct standing {
 	const char *state;
 	const char *reason; /* NULL: it is active */
 	bool is_faulty;
+	uint16_t port; /* that the reason is about; 0: none */
 };
 
 /* A service while its backends are added. */
@@ -75,29 +82,43 @@ static bool has_state(const struct server_row *row, const char *state)
 	return !strcmp(row->state, state);
 }
 
+/* The port at which a datagram has lately drawn an ICMP error, or 0. */
+static uint16_t refusing_udp_port(const struct reporting *r, const struct server_row *row)
+{
+	const uint16_t now = (uint16_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT);
+	const uint32_t refusal = row->entry.refusal;
+
+	if (row->entry.forward >= LB_FORWARD_DR || r->servers.pools[row->entry.pool].ports > OPEN_PORTS_MAX)
+		return 0;
+	return (int16_t)(now - refusal) <= REFUSAL_TICKS ? ntohs((uint16_t)(refusal >> 16)) : 0;
+}
+
 /* The tables and the verdicts' file change at different moments, so only a verdict makes a server "failed". */
-static struct standing standing_of_server(const struct server_row *row)
+static struct standing standing_of_server(const struct reporting *r, const struct server_row *row)
 {
 	const bool has_failed_check = row->check && row->check->health.state == CHECK_DOWN;
 	const char *cause = row->outlier && row->outlier->cause ? outlier_cause_text(row->outlier->cause) : NULL;
+	const uint16_t udp_port = refusing_udp_port(r, row);
 
 	if (has_state(row, "drain"))
-		return (struct standing){"drain", "it is drained, or has the weight 0", false};
+		return (struct standing){"drain", "it is drained, or has the weight 0", false, 0};
 	if (has_state(row, "down"))
-		return (struct standing){"down", "its state is set to down", false};
+		return (struct standing){"down", "its state is set to down", false, 0};
 	if (has_state(row, "no-route"))
-		return (struct standing){"no-route", "no route leads to it", true};
+		return (struct standing){"no-route", "no route leads to it", true, 0};
 	if (has_failed_check && !row->usable)
-		return (struct standing){"failed", row->check->health.reason, true};
+		return (struct standing){"failed", row->check->health.reason, true, 0};
 	if (has_state(row, "ejected"))
-		return (struct standing){"ejected", cause ?: "it has failed new connections", true};
+		return (struct standing){"ejected", cause ?: "it has failed new connections", true, 0};
 	if (has_state(row, "failed"))
-		return (struct standing){starting, "it waits for its check", false};
+		return (struct standing){starting, "it waits for its check", false, 0};
 	if (has_state(row, "standby"))
-		return (struct standing){"standby", "it is a backup that is not needed", false};
+		return (struct standing){"standby", "it is a backup that is not needed", false, 0};
 	if (cause)
-		return (struct standing){"failing", cause, true};
-	return (struct standing){"active", NULL, false};
+		return (struct standing){"failing", cause, true, 0};
+	if (udp_port)
+		return (struct standing){"failing", "refuses datagrams", true, udp_port};
+	return (struct standing){"active", NULL, false, 0};
 }
 
 static struct standing standing_of_task(const struct reporting *r, const struct names_backend *task)
@@ -105,14 +126,14 @@ static struct standing standing_of_task(const struct reporting *r, const struct 
 	const struct outlier_row *outlier = outlier_report_find(&r->servers.outliers, task->service, task->address, 0);
 
 	if (outlier && outlier->cause)
-		return (struct standing){outlier->ejected ? "ejected" : "failing", outlier_cause_text(outlier->cause), true};
+		return (struct standing){outlier->ejected ? "ejected" : "failing", outlier_cause_text(outlier->cause), true, 0};
 	if (!strcmp(task->state, "ejected"))
-		return (struct standing){"ejected", "it has failed new connections", true};
+		return (struct standing){"ejected", "it has failed new connections", true, 0};
 	if (!strcmp(task->state, "down"))
-		return (struct standing){"down", "its state is down", false};
+		return (struct standing){"down", "its state is down", false, 0};
 	if (!strcmp(task->state, "drain") || !task->weight)
-		return (struct standing){"drain", "it is drained, or has the weight 0", false};
-	return (struct standing){"active", NULL, false};
+		return (struct standing){"drain", "it is drained, or has the weight 0", false, 0};
+	return (struct standing){"active", NULL, false, 0};
 }
 
 static void count(struct tally *tally, struct standing standing)
@@ -131,8 +152,10 @@ static void count_rates(struct tally *tally, const float *rates)
 
 static json_t *row_json(const char *name, struct standing standing)
 {
-	return json_pack("{ss ss ss? sb}", "server", name, "state", standing.state, "reason", standing.reason, "faulty",
-			 standing.is_faulty);
+	json_t *reason =
+	    standing.port ? json_sprintf("%s at port %u", standing.reason, standing.port) : json_string(standing.reason);
+
+	return json_pack("{ss ss so? sb}", "server", name, "state", standing.state, "reason", reason, "faulty", standing.is_faulty);
 }
 
 static json_t *server_json(const struct reporting *r, const struct server_row *row, struct standing standing)
@@ -179,7 +202,7 @@ static void list_servers(const struct reporting *r, json_t *services, enum urgen
 
 		if (!rows || has_state(row, "removed") || row->is_reply_only)
 			continue;
-		standing = standing_of_server(row);
+		standing = standing_of_server(r, row);
 		if (urgency_of(standing) == urgency && has_room(r, rows, listed))
 			json_array_append_new(rows, server_json(r, row, standing));
 	}
@@ -189,7 +212,7 @@ static void tally_servers(const struct reporting *r, const struct server_pool *p
 {
 	for (const struct server_row *row = r->servers.rows + pool->first; row < r->servers.rows + pool->first + pool->count;
 	     row++) {
-		const struct standing standing = standing_of_server(row);
+		const struct standing standing = standing_of_server(r, row);
 
 		tally->open += row->active;
 		count_rates(tally, readings_of(r->readings, row->id, 0));

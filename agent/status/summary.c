@@ -91,7 +91,7 @@ static void judge_live_node(const struct summing *s, const json_t *member, const
 {
 	const char *name = text_of(member, "name");
 
-	if (json_array_size(said->silent_to))
+	if (json_array_size(said->silent_to) && !flag_of(member, "settles"))
 		json_object_set(problem_add(s->problems, STATUS_WARNING, NULL, "fairlead doctor",
 					    "node %s runs, but its data plane answers no probes; a firewall or a link drops the "
 					    "tunnel's UDP port",
@@ -116,6 +116,8 @@ static const char *judge_node(const struct summing *s, const json_t *member)
 	__attribute__((cleanup(hearsay_clear))) struct hearsay said = ask_about(s, member);
 	const char *name = text_of(member, "name"), *answer = text_of(member, "answer");
 	const bool is_missed = !strcmp(answer, "missing");
+	AUTO_JSON json_t *command = json_sprintf("fairlead node rm %s   # only if it has left for good", name);
+	const char *removal = !strcmp(text_of(member, "role"), "worker") ? json_string_value(command) : NULL;
 
 	if (json_text(member, "error"))
 		problem_add(s->problems, STATUS_WARNING, NULL, "fairlead doctor   # on that node", "node %s: %s", name,
@@ -131,17 +133,19 @@ static const char *judge_node(const struct summing *s, const json_t *member)
 	if (said.is_set_down && !is_missed && !json_object_get(s->site, "services"))
 		return "down";
 	if (json_array_size(said.silent_to) && !said.is_heard) {
-		problem_add(s->problems, STATUS_WARNING, NULL, NULL,
+		problem_add(s->problems, STATUS_WARNING, NULL, removal,
 			    "node %s is unreachable: it is off, or a cable or link is down", name);
 		return "unreachable";
 	}
 	if (is_missed && said.is_heard) {
-		problem_add(s->problems, STATUS_WARNING, NULL, "systemctl status fairleadd   # on that node",
-			    "node %s: its daemon does not answer, or reaches no manager; its kernel still forwards", name);
+		problem_add(s->problems, STATUS_WARNING, NULL, "systemctl status fairleadd; fairlead doctor   # on that node",
+			    "node %s: its daemon does not answer: it is stopped, or a firewall or a small MTU cuts it off; "
+			    "its kernel still forwards",
+			    name);
 		return "no-daemon";
 	}
 	if (is_missed) {
-		problem_add(s->problems, STATUS_WARNING, NULL, NULL,
+		problem_add(s->problems, STATUS_WARNING, NULL, removal,
 			    "node %s does not answer: it is off, its cable is pulled, or its daemon is stopped", name);
 		return "down";
 	}

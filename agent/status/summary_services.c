@@ -193,13 +193,19 @@ static void judge_tasks(const struct summing *s, const struct merging *m, const 
 		judge_backends(s, m);
 }
 
+/* Without the store, a service that is scaled to zero or being removed looks like one that has lost its tasks. */
+static bool has_unknown_replicas(const struct summing *s, const struct merging *m)
+{
+	return !strcmp(text_of(s->site, "mode"), "cluster") && !strcmp(text_of(m->front, "kind"), "tasks");
+}
+
 static void judge(const struct summing *s, const struct merging *m, const json_t *stored)
 {
 	if (json_object_get(stored, "desired"))
 		judge_tasks(s, m, stored);
-	else if (m->front)
+	else if (m->front && (m->faulty || !has_unknown_replicas(s, m)))
 		judge_backends(s, m);
-	else if (s->is_whole && !flag_of(stored, "settles"))
+	else if (!m->front && s->is_whole && !flag_of(stored, "settles"))
 		problem_add(s->problems, STATUS_CRITICAL, m->name, "fairlead node ls   # does a node satisfy its constraints?",
 			    "service %s: no node directs it", m->name);
 	judge_failures(s, m);

@@ -11,6 +11,7 @@ import os
 import pathlib
 import random
 import signal
+import socket
 import sys
 import threading
 import time
@@ -19,7 +20,7 @@ import unittest
 from arrivals import Arrivals
 from failing_servers_test import ClusterExample, Example
 from premises import WAIT_S
-from support import connect, wait_for
+from support import connect, make_socket, wait_for
 from lab.announced import wait_holder
 from lab.browser import Browser
 from lab.lab import KEY
@@ -30,7 +31,7 @@ IS_LONG = bool(os.environ.get("FL_LONG"))
 SEED = int(os.environ.get("FL_SEED") or random.randrange(1 << 32))
 HEALTHY_S = int(os.environ.get("FL_SECONDS", 600 if IS_LONG else 5))
 SCREENSHOTS = os.environ.get("FL_SCREENSHOTS")
-NOTICE_S, ANSWER_S = 10, 1
+NOTICE_S, ANSWER_S, GRACE_S = 10, 1, 3
 LEVELS = ("ok", "warning", "critical", "unknown")
 PAGE = "127.0.0.1:9324"
 SYNC_PORT = 4789
@@ -196,6 +197,28 @@ class FaultsTest(Cluster, unittest.TestCase):
         self.traffic()
         self.notice("critical", "no usable server", "refuses")
 
+    def test_wrong_target_of_a_second_port(self):
+        self.apply(ports=[{"published": 80}, {"published": 443, "target": 81}])
+        self.notice("critical", "refused at port 81")
+
+    def test_wrong_target_of_udp(self):
+        self.apply(ports=[{"published": 53, "target": 54, "protocol": "udp"}], check=None)
+
+        def is_critical(status):
+            with make_socket(self.client, socket.SOCK_DGRAM) as asking:
+                asking.sendto(b"x", (self.address, 53))
+            return status["level"] == "critical"
+        self.assertIn("refuses datagrams at port 54", texts(self.wait_status(is_critical, "all servers refuse")))
+
+    def test_drained_node_withdraws_its_route_without_a_warning(self):
+        self.apply(addresses=["192.0.2.10"], announce="route", sources=None, check=None)
+        self.wait_status(lambda status: any(len(row["holders"]) == 3 for row in status["addresses"]), "all export the route")
+        self.node.fairlead("node", "update", "--availability", "drain", self.standby.name)
+        self.addCleanup(self.node.fairlead, "node", "update", "--availability", "active", self.standby.name)
+        self.wait_status(lambda status: any(len(row["holders"]) == 2 for row in status["addresses"]), "two export it")
+        time.sleep(GRACE_S + 2)
+        self.assertNotIn("192.0.2.10:", texts(self.status()))
+
     def test_mtu_hole(self):
         self.change(self.lab.switch, f"ip link set {self.one.name} mtu 1200", f"ip link set {self.one.name} mtu {self.lab.mtu}")
         self.notice("warning", self.one.ip, "MTU")
@@ -204,7 +227,7 @@ class FaultsTest(Cluster, unittest.TestCase):
         self.addCleanup(self.node.reload, self.mesh)
         service = {key: value for key, value in self.mesh["services"][0].items() if key != "sources"}
         self.node.reload({"floating": ["10.99.0.201"], "services": [service | {"forward": "nat"}]})
-        self.notice("warning", self.one.ip, "10.99.0.201")
+        self.notice("critical", self.one.ip, "10.99.0.201")
 
     def test_cable_of_the_holder(self):
         self.pull_cable(self.holder)

@@ -10,6 +10,8 @@
 
 /* After a change of a service, until the nodes should have it, and until its tasks should run. */
 static const int64_t servers_settle_ns = 10 * NS_PER_S, tasks_settle_ns = 30 * NS_PER_S;
+/* After a node has joined, until its data plane should answer. */
+static const int64_t node_settles_ns = 30 * NS_PER_S;
 
 static bool knows_surveys(const Fl__Node *node)
 {
@@ -60,6 +62,8 @@ static json_t *member_of(const struct site_survey *survey, const Fl__Node *node)
 	json_t *member = json_pack("{ss ss ss ss*}", "name", name, "address", address, "role", role_of(survey, node),
 				   "availability", availability_of(node));
 
+	if (survey->now_ns - node->created_at < node_settles_ns)
+		json_object_set_new(member, "settles", json_true());
 	if (answer)
 		add_answer(member, answer);
 	else if (survey->has_asked && (knows_surveys(node) || is_down(node)))

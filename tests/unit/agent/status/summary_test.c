@@ -227,6 +227,24 @@ static void the_store_judges_tasks_and_services_that_no_node_has(void **state)
 	expect("{'members': [], 'services': {'s': {}}}", "CRITICAL: service s: no node directs it");
 }
 
+static void only_the_store_knows_whether_tasks_are_missing(void **state)
+{
+#define EMPTY "'members': [" NODE("a", "'services': {'s': {'kind': 'tasks', 'total': 0}}") "]}"
+	(void)state;
+	expect("{'mode': 'cluster', " EMPTY, "OK: 1 service, 0 of 0 backends usable, 1 node");
+	expect("{'mode': 'static', " EMPTY, "CRITICAL: service s has no backend");
+}
+
+static void a_new_node_gets_time_to_answer_probes(void **state)
+{
+#define SILENT(keys) "{'members': [" NODE("a", "'peers': {'b': {'silent': true}}") ", {'name': 'b', 'address': 'b', " keys "}]}"
+	(void)state;
+	expect(SILENT("'answer': 'given', 'settles': true"), "OK: 0 services, 0 of 0 backends usable, 2 nodes");
+	expect(
+	    SILENT("'answer': 'given'"),
+	    "WARNING: node b runs, but its data plane answers no probes; a firewall or a link drops the tunnel's UDP port (on a)");
+}
+
 static void nodes_say_a_problem_once(void **state)
 {
 #define PROBLEM "'problems': [{'level': 'warning', 'text': 'it rains'}]"
@@ -288,6 +306,8 @@ int main(void)
 	    cmocka_unit_test(addresses_need_one_holder),
 	    cmocka_unit_test(an_upgrade_and_a_node_that_is_set_down_are_no_problem),
 	    cmocka_unit_test(the_store_judges_tasks_and_services_that_no_node_has),
+	    cmocka_unit_test(only_the_store_knows_whether_tasks_are_missing),
+	    cmocka_unit_test(a_new_node_gets_time_to_answer_probes),
 	    cmocka_unit_test(nodes_say_a_problem_once),
 	    cmocka_unit_test(spoilt_reports_still_give_a_screen),
 	};
