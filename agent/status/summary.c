@@ -9,28 +9,32 @@
 #include "agent/status/summary_parts.h"
 #include "control/base/clock.h"
 
-/* Nodes that find the same problem say it once. */
+/* Nodes that find the same problem say it once, at the worst level that one of them gives it. */
+static void merge_problem(const struct summing *s, json_t *by_text, const json_t *member, const json_t *problem)
+{
+	const enum status_level level = MIN(status_level_of(problem), STATUS_CRITICAL);
+	const char *text = text_of(problem, "text");
+	json_t *row = json_object_get(by_text, text);
+
+	if (!row) {
+		row = problem_add(s->problems, level, json_text(problem, "service"), json_text(problem, "cure"), "%s", text);
+		json_object_set_new(row, "nodes", json_array());
+		json_object_set(by_text, text, row);
+	}
+	if (level > status_level_of(row))
+		json_object_set_new(row, "level", json_string(status_level_name(level)));
+	json_array_append(json_object_get(row, "nodes"), json_object_get(member, "name"));
+}
+
 static void merge_problems(const struct summing *s)
 {
 	AUTO_JSON json_t *by_text = json_object();
 	const json_t *member, *problem;
 	size_t m, p;
 
-	json_array_foreach (s->reporters, m, member) {
-		json_array_foreach (reported(member, "problems"), p, problem) {
-			const char *text = text_of(problem, "text");
-
-			if (!json_object_get(by_text, text)) {
-				json_t *row = problem_add(s->problems, MIN(status_level_of(problem), STATUS_CRITICAL),
-							  json_text(problem, "service"), json_text(problem, "cure"), "%s", text);
-
-				json_object_set_new(row, "nodes", json_array());
-				json_object_set(by_text, text, row);
-			}
-			json_array_append(json_object_get(json_object_get(by_text, text), "nodes"),
-					  json_object_get(member, "name"));
-		}
-	}
+	json_array_foreach (s->reporters, m, member)
+		json_array_foreach (reported(member, "problems"), p, problem)
+			merge_problem(s, by_text, member, problem);
 }
 
 /* The members, and those of the reporters' peers that the site does not list. A new reference. */

@@ -247,9 +247,10 @@ static void a_new_node_gets_time_to_answer_probes(void **state)
 
 static void nodes_say_a_problem_once(void **state)
 {
-#define PROBLEM "'problems': [{'level': 'warning', 'text': 'it rains'}]"
+#define PROBLEM(level) "'problems': [{'level': '" level "', 'text': 'it rains'}]"
 	(void)state;
-	expect("{'members': [" NODE("a", PROBLEM) "," NODE("b", PROBLEM) "]}", "WARNING: it rains (on a, b)");
+	expect("{'members': [" NODE("a", PROBLEM("warning")) "," NODE("b", PROBLEM("critical")) "]}",
+	       "CRITICAL: it rains (on a, b)");
 }
 
 static json_t *odd_value(void)
