@@ -272,6 +272,7 @@ static const struct flag drain_flags[] = {
 };
 
 static const struct flag deny_flags[] = {{"remove", 0, &flag_bool, "Remove the entry, and so unblock the client"}, {0}};
+static const struct flag pin_flag[] = {{"pin-dir", 0, &flag_path}, {0}};
 
 static const struct command commands[] = {
     {"apply", "-f FILE", "Apply a mesh file to a cluster, or print what it would change", NULL, apply_flags, .on_node = compare,
@@ -289,7 +290,7 @@ static const struct command commands[] = {
     {"weight", "[SERVICE] SERVER N", "Set a server's share of new connections", NULL, NULL, 2, 3, .on_node = override,
      .details = SERVER_HELP, .example = "weight web 10.99.0.12 3", .also = "server weight"},
     {"deny", "[SERVICE] CLIENT", "Block a client on all nodes, also on its open connections", NULL, deny_flags, 1, 2,
-     .on_node = deny,
+     .on_node = deny, .unused = pin_flag,
      .details = "CLIENT is ADDRESS, ADDRESS/LENGTH or FIRST-LAST, or several with commas between them. Without\n"
 		"SERVICE it is meant in all present services. `services` shows who is blocked. In static mode,\n"
 		"set the key \"deny\" in the mesh file, and reload.",

@@ -69,6 +69,7 @@ const struct command status_commands[] = {
      .arguments = "",
      .about = "Show services, servers, nodes and problems on one screen",
      .on_node = on_node,
+     .fail = status_command_fail,
      .topic = TOPIC_SHOW,
      .details = "A manager shows the whole cluster. Any other node shows itself, and its peers as it sees them.\n"
 		"The first line and the exit status suit a monitor: 0 OK, 1 warning, 2 critical, 3 unknown.",

@@ -22,13 +22,15 @@ struct api {
 	CURL *curl;
 	char said[CURL_ERROR_SIZE];
 	const struct endpoint *endpoint;
-	const char *socket_path; /* NULL: TCP */
-	char *base;              /* what paths are appended to */
+	struct tls_files own_files, *files; /* those, or the first connection's */
+	const char *socket_path;            /* NULL: TCP */
+	char *base;                         /* what paths are appended to */
 	char version[16];
 	char *text; /* the last answer */
 	size_t size;
 	long status, timeout_ms;
 	char *error;
+	bool changes_balancer;           /* the request that runs does */
 	const struct api_stream *stream; /* while one runs */
 };
 
@@ -47,6 +49,7 @@ struct api *api_open(const struct endpoint *endpoint)
 		return NULL;
 	api->curl = curl_easy_init();
 	api->endpoint = endpoint;
+	api->files = &api->own_files;
 	api->socket_path = after_scheme(endpoint, "unix://");
 	if (address) {
 		if (asprintf(&api->base, "%s://%s", endpoint->has_tls ? "https" : "http", address) < 0)
@@ -64,8 +67,10 @@ struct api *api_open_again(const struct api *api)
 {
 	struct api *again = api_open(api->endpoint);
 
-	if (again)
-		memcpy(again->version, api->version, sizeof(again->version));
+	if (!again)
+		return NULL;
+	memcpy(again->version, api->version, sizeof(again->version));
+	again->files = api->files;
 	return again;
 }
 
@@ -75,6 +80,7 @@ void api_close(struct api *api)
 		return;
 	if (api->curl)
 		curl_easy_cleanup(api->curl);
+	tls_free_files(&api->own_files);
 	free(api->base);
 	free(api->text);
 	free(api->error);
@@ -180,11 +186,24 @@ static bool has_connected(const struct api *api)
 	return microseconds > 0;
 }
 
+static bool has_sent(const struct api *api)
+{
+	long bytes = 0;
+
+	curl_easy_getinfo(api->curl, CURLINFO_REQUEST_SIZE, &bytes);
+	return bytes > 0;
+}
+
 static int fail_to_transfer(struct api *api, CURLcode result)
 {
 	const struct endpoint *endpoint = api->endpoint;
 	struct error error;
 
+	if (api->changes_balancer && has_sent(api))
+		return fail(api, -ECONNRESET,
+			    "the connection to %s was lost before the answer (%s), so the change may be in force; "
+			    "before you repeat it, see `fairlead history` on any manager",
+			    endpoint->host, curl_easy_strerror(result));
 	if (result == CURLE_COULDNT_CONNECT || result == CURLE_COULDNT_RESOLVE_HOST)
 		return fail(api, -ECONNREFUSED, "Cannot connect to the Docker daemon at %s. Is the docker daemon running?",
 			    endpoint->host);
@@ -194,9 +213,10 @@ static int fail_to_transfer(struct api *api, CURLcode result)
 	if (result == CURLE_OPERATION_TIMEDOUT && !api->socket_path && !has_connected(api))
 		return fail(api, -ETIMEDOUT, "%s does not answer%s; check the address, the port and the firewalls on the way",
 			    endpoint->host, endpoint->has_tls ? " in TLS" : "");
-	if (endpoint->has_tls && tls_explain(endpoint, api->curl, result, api->said, &error))
+	if (endpoint->has_tls && tls_explain(endpoint, api->files, api->curl, result, api->said, &error))
 		return fail(api, error.code, "%s", error.message);
-	return fail(api, -EIO, "error during connect: %s", curl_easy_strerror(result));
+	return fail(api, result == CURLE_OPERATION_TIMEDOUT ? -ETIMEDOUT : -EIO, "error during connect: %s",
+		    curl_easy_strerror(result));
 }
 
 static int check(struct api *api, CURLcode result)
@@ -239,7 +259,22 @@ static void set_tcp_options(const struct api *api)
 	curl_easy_setopt(api->curl, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
 	curl_easy_setopt(api->curl, CURLOPT_TCP_KEEPALIVE, 1L); /* a stream may be silent for hours */
 	if (api->endpoint->has_tls)
-		tls_set_options(api->endpoint, api->curl);
+		tls_set_options(api->endpoint, api->files, api->curl);
+}
+
+static bool only_reads(const char *method)
+{
+	return !strcmp(method, "GET") || !strcmp(method, "HEAD");
+}
+
+static bool changes_balancer(const struct api *api, const char *method, const char *url)
+{
+	static const char prefix[] = "/fairlead/";
+	const char *after_version = strchr(url + strlen(api->base) + 1, '/');
+
+	if (only_reads(method) || strstr(url, "dry-run=true"))
+		return false;
+	return after_version && !strncmp(after_version, prefix, strlen(prefix));
 }
 
 static int perform(struct api *api, const char *method, const char *url, const char *body,
@@ -252,7 +287,13 @@ static int perform(struct api *api, const char *method, const char *url, const c
 	api->text = NULL;
 	api->size = 0;
 	api->stream = stream;
+	api->changes_balancer = changes_balancer(api, method, url);
 	curl_easy_reset(api->curl);
+	if (!only_reads(method)) {
+		/* If a connection that it has used before ends without an answer, libcurl sends any request again. */
+		curl_easy_setopt(api->curl, CURLOPT_FRESH_CONNECT, 1L);
+		curl_easy_setopt(api->curl, CURLOPT_FORBID_REUSE, 1L);
+	}
 	if (api->socket_path)
 		curl_easy_setopt(api->curl, CURLOPT_UNIX_SOCKET_PATH, api->socket_path);
 	else
@@ -304,7 +345,7 @@ static int check_endpoint(struct api *api)
 
 	if (!api->socket_path && !after_scheme(endpoint, "tcp://"))
 		return fail(api, -EINVAL, "%s is no daemon's address; write unix://PATH or tcp://HOST:PORT", endpoint->host);
-	if (endpoint->has_tls && tls_check_files(endpoint, &error))
+	if (endpoint->has_tls && tls_read_files(endpoint, api->files, &error))
 		return fail(api, error.code, "%s", error.message);
 	return 0;
 }

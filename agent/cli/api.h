@@ -3,7 +3,7 @@
 #define FL_AGENT_CLI_API_H
 /*
  * Requests to an Engine API, over a unix socket, TCP or TLS. The version is agreed on with the first
- * one: the newest that both sides know.
+ * one: the newest that both sides know. Only GET and HEAD are ever sent twice.
  *
  * What a request takes (query, body) is taken over: pass new references, or NULL. A path comes in
  * pieces that end with NULL; what is odd in a piece is escaped.
@@ -18,9 +18,9 @@ struct api;
 
 /* Borrows the endpoint. NULL: no memory. */
 struct api *api_open(const struct endpoint *endpoint);
-/* Another connection to the same server, for requests while a stream of the first one runs. */
+/* Another connection to the same server, for requests while a stream of the first one runs. It borrows that one. */
 struct api *api_open_again(const struct api *api);
-void api_set_timeout(struct api *api, long ms); /* for each request; 0, as at first: none */
+void api_set_timeout(struct api *api, long ms); /* for each request, which then fails with -ETIMEDOUT; 0, as at first: none */
 void api_close(struct api *api); /* NULL is fine */
 
 /* 0, or -EPROTO if the server refuses, or another negative errno; api_error says why. *reply (may

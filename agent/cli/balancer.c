@@ -12,8 +12,8 @@
 #include "control/base/host_port.h"
 #include "control/base/json_auto.h"
 
-/* The views of the tables must work while the daemon hangs or has no leader. A survey waits 5 s for a node. */
-enum { STORE_MS = 1000, SERVERS_MS = 7000 };
+/* The views of the tables must work while the daemon hangs, has no leader, or waits for a dying node. */
+enum { GLANCE_MS = 1000 };
 
 /* A node that is down gets the change when it returns. If it serves meanwhile, the API has failed. */
 int cli_report_change(const struct cli *cli, int err, json_t *reply)
@@ -150,20 +150,29 @@ static int list(struct cli *cli)
 
 	if (get_servers(cli, cli_service(cli), &rows))
 		return cli_fail_api(cli);
-	return directors_print(rows, cli->json);
+	return directors_print(cli, rows);
+}
+
+json_t *balancer_glance_at_servers(const struct cli *cli, const char *service, const char *lack)
+{
+	json_t *rows = NULL;
+
+	api_set_timeout(cli->api, GLANCE_MS);
+	if (get_servers(cli, service, &rows) == -ETIMEDOUT)
+		fprintf(stderr, "note: the cluster has not answered within a second, so %s; `%s server ls` waits for it\n", lack,
+			cli->program);
+	return rows;
 }
 
 /* NULL: this node is no manager, or has no leader. */
-static json_t *ask_directors(const struct endpoint *endpoint, const char *service)
+static json_t *ask_directors(struct cli cli)
 {
-	const struct cli cli = {.api = api_open(endpoint)};
-	json_t *rows = NULL;
+	json_t *rows;
 
+	cli.api = api_open(cli.endpoint);
 	if (!cli.api)
 		return NULL;
-	api_set_timeout(cli.api, SERVERS_MS);
-	if (get_servers(&cli, service, &rows))
-		rows = NULL;
+	rows = balancer_glance_at_servers(&cli, cli_service(&cli), "the column UP ON is left out");
 	api_close(cli.api);
 	return rows;
 }
@@ -177,7 +186,7 @@ static void print_scaling(const struct endpoint *endpoint, const char *service)
 
 	fflush(stdout);
 	if (api) {
-		api_set_timeout(api, STORE_MS);
+		api_set_timeout(api, GLANCE_MS);
 		(void)api_get(api, json_pack("{s{s[s]}}", "filters", "label", "fairlead.scale"), &all, "services");
 	}
 	json_array_foreach (all, i, item) {
@@ -205,7 +214,7 @@ bool balancer_has_service(const struct cli *cli, const char *name)
 
 	if (!api)
 		return false;
-	api_set_timeout(api, STORE_MS);
+	api_set_timeout(api, GLANCE_MS);
 	(void)api_get(api, NULL, &service, "services", name);
 	api_close(api);
 	return *name && has_text(json_object_get(service, "Spec"), "Name", name);
@@ -218,7 +227,7 @@ static bool adds_cluster(const struct cli *cli)
 
 static int list_backends(struct cli *cli)
 {
-	AUTO_JSON json_t *rows = adds_cluster(cli) ? ask_directors(cli->endpoint, cli_service(cli)) : NULL;
+	AUTO_JSON json_t *rows = adds_cluster(cli) ? ask_directors(*cli) : NULL;
 
 	return local_view_backends(cli, rows);
 }

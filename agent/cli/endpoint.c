@@ -55,6 +55,21 @@ static enum option find_option(const char *word, const char **value)
 	return OPTIONS;
 }
 
+static bool is_switch(enum option option)
+{
+	return option == TLS || option == VERIFY;
+}
+
+int endpoint_option_words(const char *word)
+{
+	const char *value;
+	const enum option option = find_option(word, &value);
+
+	if (option == OPTIONS)
+		return 0;
+	return value || is_switch(option) ? 1 : 2;
+}
+
 /* The index of the first other word, or -EINVAL. */
 static int read_options(int argc, char **argv, const char *given[OPTIONS], struct error *error)
 {
@@ -67,7 +82,7 @@ static int read_options(int argc, char **argv, const char *given[OPTIONS], struc
 		if (option == OPTIONS)
 			break;
 		next++;
-		if (!value && (option == TLS || option == VERIFY))
+		if (!value && is_switch(option))
 			value = "true";
 		else if (!value && next < argc)
 			value = argv[next++];

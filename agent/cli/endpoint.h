@@ -30,6 +30,8 @@ struct endpoint {
 /* The options' lines for --help. */
 extern const char endpoint_usage[];
 
+/* How many words the option has that begins with this one; 0: it is none of these options. */
+int endpoint_option_words(const char *word);
 /* Reads the options from argv[1] on, and returns the index of the first other word. -EINVAL: one is wrong or has no
  * effect. It opens no file, so a command that asks no daemon runs whatever the variables say. */
 int endpoint_parse(int argc, char **argv, struct endpoint *endpoint, struct error *error);

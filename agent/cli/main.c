@@ -116,6 +116,30 @@ static enum host_source find_source(bool has_options)
 	return is_set("DOCKER_HOST") ? HOST_BY_DOCKER_HOST : HOST_BY_DEFAULT;
 }
 
+static void move_forward(char **argv, int from, int to)
+{
+	char *word = argv[from];
+
+	memmove((void *)(argv + to + 1), (void *)(argv + to), (size_t)(from - to) * sizeof(*argv));
+	argv[to] = word;
+}
+
+/* Before the command's name, its own options may stand among -H and those for TLS. Returns as endpoint_parse. */
+static int read_endpoint(int argc, char **argv, struct endpoint *endpoint, struct error *error)
+{
+	int at = 1, end = 1;
+
+	while (at < argc && argv[at][0] == '-') {
+		int words = endpoint_option_words(argv[at]);
+
+		if (!words)
+			at += command_table_option_words(&table, argv[at]);
+		for (; words && at < argc; words--)
+			move_forward(argv, at++, end++);
+	}
+	return endpoint_parse(end, argv, endpoint, error);
+}
+
 int main(int argc, char **argv)
 {
 	static struct endpoint endpoint;
@@ -124,15 +148,16 @@ int main(int argc, char **argv)
 	struct cli cli = {
 	    .flags = flags, .endpoint = &endpoint, .terminal = isatty(STDOUT_FILENO), .cluster_has_service = balancer_has_service};
 	struct error error;
-	const int next = endpoint_parse(argc, argv, &endpoint, &error);
+	int next;
 
 	cli.program = strcmp(slash ? slash + 1 : argv[0], "docker") ? "fairlead" : "docker";
 	signal(SIGPIPE, SIG_IGN);
+	command_table_make(&table, balancer_lists, cluster_lists);
+	next = read_endpoint(argc, argv, &endpoint, &error);
 	if (next < 0) {
 		fprintf(stderr, "%s\n\nRun '%s --help' for more information\n", error.message, cli.program);
 		return LINE_BAD_FLAG;
 	}
-	command_table_make(&table, balancer_lists, cluster_lists);
 	if (next == argc || is_help(argv[next]))
 		return help(&cli, argc - next, argv + next);
 	return dispatch(&cli, find_source(next > 1), argc - next, argv + next);

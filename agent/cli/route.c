@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/cli/route.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "agent/command/line.h"
 #include "agent/static/control.h"
 #include "control/base/cleanup.h"
+#include "dataplane/dataplane.h"
 
 #define UNIX_SCHEME "unix://"
 
@@ -51,11 +53,14 @@ static bool has_own_daemon_behind(const char *path)
 	return is_same_file(name, "/proc/self/ns/net");
 }
 
+static bool is_same_host(const char *host, const char *own)
+{
+	return path_of(host) && is_same_file(path_of(host), path_of(own));
+}
+
 static bool is_own(const char *host, const char *own)
 {
-	const char *path = path_of(host);
-
-	return path && (is_same_file(path, path_of(own)) || has_own_daemon_behind(path));
+	return is_same_host(host, own) || (path_of(host) && has_own_daemon_behind(path_of(host)));
 }
 
 /* Whether the command's own options outweigh a variable that names a host. */
@@ -122,6 +127,41 @@ struct place {
 	bool has_daemon; /* there may be an API at the endpoint */
 };
 
+static bool lacks_file(const struct cli *cli, const char *name)
+{
+	char path[PATH_MAX];
+
+	snprintf(path, sizeof(path), "%s/%s", cli->run_dir, name);
+	return access(path, F_OK) && errno == ENOENT;
+}
+
+/* Whether the command could ask a cluster, and no daemon has left a trace here. A desk's user may not see into bpffs. */
+static bool lacks_host(const struct cli *cli, const struct place *place)
+{
+	if (!cli->command->is_in_table || !cli->command->run || cli->command->is_offline || cli_true(cli, "local"))
+		return false;
+	if (place->is_static || place->has_daemon)
+		return false;
+	return lacks_file(cli, DP_APPLIED_FILE) && lacks_file(cli, DP_DIRECTOR_DIR) && access(cli->pin_dir ?: DP_PIN_DIR, F_OK);
+}
+
+static int ask_for_host(const struct cli *cli)
+{
+	static const char message[] = "no daemon or data plane runs on this machine; name a manager with -H tcp://HOST:2376 or "
+				      "FAIRLEAD_HOST, or if this is a node, start its daemon";
+
+	return cli->command->fail ? cli->command->fail(cli, message) : cli_fail(cli, "%s: %s", cli->program, message);
+}
+
+static void warn_of_folders(const struct cli *cli)
+{
+	char where[sizeof("on ") + sizeof(cli->endpoint->host)];
+
+	snprintf(where, sizeof(where), "on %s", cli->endpoint->host);
+	cli_warn_unused(cli, "run-dir", where);
+	cli_warn_unused(cli, "pin-dir", where);
+}
+
 static bool runs_on_node(const struct cli *cli, const struct place *place)
 {
 	if (!cli->command->on_node)
@@ -146,6 +186,8 @@ int route_run(struct cli *cli, enum host_source source, int read)
 		cli->endpoint = &own;
 	place.is_remote = source >= HOST_BY_FAIRLEAD_HOST && !is_own(cli->endpoint->host, own.host);
 	place.has_daemon = strcmp(cli->endpoint->host, own.host) != 0 || !access(path_of(own.host), F_OK);
+	if (read == LINE_IS_GOOD && lacks_host(cli, &place))
+		return ask_for_host(cli);
 	if (runs_on_node(cli, &place)) {
 		if (place.is_remote && read == LINE_IS_GOOD)
 			return refuse_host(cli, source);
@@ -159,5 +201,7 @@ int route_run(struct cli *cli, enum host_source source, int read)
 		return run_offline(cli, source);
 	if (place.is_static && !place.has_daemon)
 		return answer_in_static_mode(cli);
+	if (!is_same_host(cli->endpoint->host, own.host))
+		warn_of_folders(cli);
 	return run_by_api(cli);
 }

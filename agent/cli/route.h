@@ -10,7 +10,8 @@
  *   FAIRLEAD_HOST, not this node's socket      refused          the API
  *   static mode's daemon listens               this node        this node
  *   a host is named, or the socket exists      this node        the API
- *   else                                       this node        this node
+ *   a daemon has left its pins or its files    this node        this node
+ *   else                                       this node        refused, with advice to name a host
  *
  * DOCKER_HOST is often set for Docker's sake, and counts only in the line before the last. Scripts name this node by
  * --run-dir or --pin-dir: those outweigh DOCKER_HOST, and FAIRLEAD_HOST too unless the command would ask this node's cluster.

@@ -6,9 +6,16 @@
 
 #include "agent/cli/endpoint.h"
 
-/* Whether the endpoint's files can be read and fit together. If not, a negative errno. */
-int tls_check_files(const struct endpoint *endpoint, struct error *error);
-void tls_set_options(const struct endpoint *endpoint, CURL *curl);
+/* The texts of the endpoint's files. Each is read once, because it may be a pipe. NULL: not read. Starts as zeros. */
+struct tls_files {
+	char *ca, *certificate, *key;
+};
+
+/* Reads those that are still missing, and checks that they fit together. If not, a negative errno. */
+int tls_read_files(const struct endpoint *endpoint, struct tls_files *files, struct error *error);
+void tls_free_files(struct tls_files *files);
+void tls_set_options(const struct endpoint *endpoint, const struct tls_files *files, CURL *curl);
 /* The cause and the cure of a failed request, as -EACCES. 0: it was not TLS that failed. said: curl's error buffer. */
-int tls_explain(const struct endpoint *endpoint, CURL *curl, CURLcode result, const char *said, struct error *error);
+int tls_explain(const struct endpoint *endpoint, const struct tls_files *files, CURL *curl, CURLcode result, const char *said,
+		struct error *error);
 #endif

@@ -72,6 +72,12 @@ int cli_misused(const struct cli *cli, const char *format, ...)
 	return EXIT_USAGE;
 }
 
+void cli_warn_unused(const struct cli *cli, const char *flag, const char *where)
+{
+	if (cli_given(cli, flag))
+		fprintf(stderr, "warning: --%s has no effect %s; leave it out\n", flag, where);
+}
+
 int cli_print_json(json_t *value)
 {
 	const int failed = json_dumpf(value, stdout, JSON_INDENT(2));

@@ -50,6 +50,11 @@ struct command {
 	const char *example; /* lines, each without the program's name */
 	const char *also;    /* a second name */
 	bool is_offline;     /* `run` needs no daemon */
+	bool is_in_table;    /* set by the table (table.h) */
+	/* Flags that scripts may give it, although it has no use for them. Each gets a warning. Its own flags come first. */
+	const struct flag *unused;
+	/* Says why the command cannot run, and returns the exit status. NULL: as cli_fail. */
+	int (*fail)(const struct cli *cli, const char *message);
 };
 
 enum { ARGS_MANY = 255, EXIT_USAGE = 2 };
@@ -71,6 +76,8 @@ const char *cli_service(const struct cli *cli);
 __attribute__((format(printf, 2, 3))) int cli_fail(const struct cli *cli, const char *format, ...);
 /* The same for wrong usage: it says where the help is, and returns EXIT_USAGE. */
 __attribute__((format(printf, 2, 3))) int cli_misused(const struct cli *cli, const char *format, ...);
+/* Warns of a flag, if it is given. where: ends the sentence "--FLAG has no effect". */
+void cli_warn_unused(const struct cli *cli, const char *flag, const char *where);
 /* The answer to --json. It takes the value over, and returns the exit status. */
 int cli_print_json(json_t *value);
 #endif

@@ -272,5 +272,4 @@ const struct flag_kind flag_ip = {"list", parse_ip, true};
 const struct flag_kind flag_domain = {"list", parse_domain, true};
 const struct flag_kind flag_host = {"list", parse_host, true};
 const struct flag_kind flag_words = {"command", parse_words, false};
-const struct flag_kind flag_name = {"string", flag_parse_string, .once = true};
 const struct flag_kind flag_path = {"path", parse_path, false};

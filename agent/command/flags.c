@@ -50,8 +50,9 @@ static const struct flag *find_letter(const struct flag *flags, char letter)
 	return letter == 'h' ? &help : NULL;
 }
 
-static int set(const struct flag *flag, const char *text, json_t *values, struct error *error)
+static int set(const struct flag *flag, enum flags_style style, const char *text, json_t *values, struct error *error)
 {
+	const json_t *earlier = json_object_get(values, flag->name);
 	struct error why = {0};
 	const bool refused = flag->check && flag->check(flag->place, text, &why);
 	json_t *value = refused ? NULL : flag->kind->parse(text, &why), *list;
@@ -64,9 +65,10 @@ static int set(const struct flag *flag, const char *text, json_t *values, struct
 		return error_set(error, -EINVAL,
 				 "invalid argument \"%.200s\" for \"--%s\" flag: %.200s", text,
 				 flag->name, why.message);
-	if (flag->kind->once && json_object_get(values, flag->name) && !json_equal(json_object_get(values, flag->name), value)) {
+	if (style == FLAGS_BALANCER && !flag->kind->many && earlier && !json_equal(earlier, value)) {
 		json_decref(value);
-		return error_set(error, -EINVAL, "--%s takes one value; run the command once for each", flag->name);
+		return error_set(error, -EINVAL, "--%s takes one value; leave one out, or run the command once for each",
+				 flag->name);
 	}
 	if (!flag->kind->many)
 		return json_object_set_new(values, flag->name, value);
@@ -87,23 +89,23 @@ static int parse_long(const struct flag *flags, enum flags_style style, const ch
 		      struct error *error)
 {
 	const size_t length = strcspn(word, "=");
-	const struct flag *flag = (style == FLAGS_ABBREVIATED ? find_abbreviated : find_name)(flags, word, length);
+	const struct flag *flag = (style == FLAGS_BALANCER ? find_abbreviated : find_name)(flags, word, length);
 
 	if (!length)
 		return error_set(error, -EINVAL, "bad flag syntax: --%.200s", word);
 	if (!flag)
 		return error_set(error, -EINVAL, "unknown flag: --%.*s", (int)length, word);
 	if (word[length])
-		return set(flag, word + length + 1, values, error);
+		return set(flag, style, word + length + 1, values, error);
 	if (!flag->kind->type)
-		return set(flag, "true", values, error);
+		return set(flag, style, "true", values, error);
 	if (!next)
 		return error_set(error, -EINVAL, "flag needs an argument: --%s", flag->name);
-	return set(flag, next, values, error) ?: 1;
+	return set(flag, style, next, values, error) ?: 1;
 }
 
 /* -q, -qf value, -fvalue, -f=value. */
-static int parse_short(const struct flag *flags, const char *word, const char *next, json_t *values,
+static int parse_short(const struct flag *flags, enum flags_style style, const char *word, const char *next, json_t *values,
 		       struct error *error)
 {
 	int code;
@@ -115,15 +117,15 @@ static int parse_short(const struct flag *flags, const char *word, const char *n
 			return error_set(error, -EINVAL, "unknown shorthand flag: '%c' in -%.200s",
 					 *at, word);
 		if (at[1] == '=')
-			return set(flag, at + 2, values, error);
+			return set(flag, style, at + 2, values, error);
 		if (flag->kind->type && at[1])
-			return set(flag, at + 1, values, error);
+			return set(flag, style, at + 1, values, error);
 		if (flag->kind->type && !next)
 			return error_set(error, -EINVAL, "flag needs an argument: '%c' in -%.200s",
 					 *at, word);
 		if (flag->kind->type)
-			return set(flag, next, values, error) ?: 1;
-		code = set(flag, "true", values, error);
+			return set(flag, style, next, values, error) ?: 1;
+		code = set(flag, style, "true", values, error);
 		if (code)
 			return code;
 	}
@@ -145,7 +147,7 @@ int flags_parse(const struct flag *flags, enum flags_style style, int argc, char
 			next = NULL;
 		} else if (strcmp(argv[i], "--")) {
 			used = argv[i][1] == '-' ? parse_long(flags, style, argv[i] + 2, next, values, error)
-						 : parse_short(flags, argv[i] + 1, next, values, error);
+						 : parse_short(flags, style, argv[i] + 1, next, values, error);
 			if (used < 0)
 				return used;
 			i += used;

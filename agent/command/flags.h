@@ -16,7 +16,6 @@ struct flag_kind {
 	/* A new value, or NULL with what is wrong with the text. */
 	json_t *(*parse)(const char *text, struct error *error);
 	bool many; /* it may come several times: its value is a list */
-	bool once; /* a second value would look like a list, so it is refused; else the last one counts */
 };
 
 struct flag {
@@ -30,7 +29,7 @@ struct flag {
 	const struct flag *more; /* in the end of a list: it goes on there */
 	/* A check beyond its kind's; may be NULL. */
 	int (*check)(const char *place, const char *text, struct error *error);
-	bool needs_cluster; /* set by the table (table.h) */
+	bool needs_cluster, is_unused; /* set by the table (table.h) */
 };
 
 /* From one flag of a list to the next; NULL after the last, and for NULL. */
@@ -39,7 +38,7 @@ const struct flag *flag_next(const struct flag *flag);
 
 extern const struct flag_kind flag_bool, flag_string, flag_int, flag_uint, flag_float, flag_duration, flag_duration_positive,
     flag_bytes, flag_cpus, flag_list, flag_strings, flag_map, flag_label, flag_env, flag_filter, flag_ip, flag_domain, flag_host,
-    flag_words, flag_name, flag_path;
+    flag_words, flag_path;
 
 /* The pieces that other kinds are made of. */
 json_t *flag_parse_bool(const char *text, struct error *error);
@@ -49,8 +48,10 @@ json_t *flag_parse_bytes(const char *text, struct error *error);
 
 enum flags_style {
 	FLAGS_ANYWHERE,
-	FLAGS_FIRST,       /* the first argument ends the flags */
-	FLAGS_ABBREVIATED, /* anywhere, and as with getopt the beginning of a name will do if only one flag has it */
+	FLAGS_FIRST, /* the first argument ends the flags */
+	/* Anywhere. As with getopt, the beginning of a name will do if only one flag has it. A second value, which in the
+	 * other styles replaces the first, is refused. */
+	FLAGS_BALANCER,
 };
 
 /* Moves what are no flags to the front of argv and returns how many there are; sets the values of

@@ -70,11 +70,25 @@ static int read_json(struct cli *cli)
 	return LINE_IS_GOOD;
 }
 
+static void drop_unused_flags(struct cli *cli)
+{
+	char where[64];
+
+	snprintf(where, sizeof(where), "on `%s`", cli->command->name);
+	for (const struct flag *flag = flag_first(cli->command->flags); flag; flag = flag_next(flag)) {
+		if (!flag->is_unused)
+			continue;
+		cli_warn_unused(cli, flag->name, where);
+		json_object_del(cli->flags, flag->name);
+	}
+}
+
 static int read_flags(struct cli *cli, enum flags_style style, int argc, char **argv)
 {
 	struct error error = {0};
 	const int count = flags_parse(cli->command->flags, style, argc, argv, cli->flags, &error);
 
+	drop_unused_flags(cli);
 	cli->run_dir = cli_text_or_null(cli, "run-dir") ?: RUN_DIR_STANDARD;
 	cli->pin_dir = cli_text_or_null(cli, "pin-dir");
 	if (count < 0)
@@ -109,7 +123,7 @@ static void make_service_first(struct cli *cli)
 
 int line_read(struct cli *cli, int argc, char **argv)
 {
-	const int read = read_flags(cli, FLAGS_ABBREVIATED, argc, argv);
+	const int read = read_flags(cli, FLAGS_BALANCER, argc, argv);
 	int least = cli->command->args_min;
 
 	if (read != LINE_IS_GOOD)

@@ -4,18 +4,21 @@
 #include <assert.h>
 #include <string.h>
 
-static const struct flag service_flag[] = {{"service", 0, &flag_name, "The same as the argument SERVICE"}, {0}};
+static const struct flag service_flag[] = {{"service", 0, &flag_string, "The same as the argument SERVICE"}, {0}};
 static const struct flag local_flag[] = {{"local", 0, &flag_bool, "This node alone, whatever FAIRLEAD_HOST says"}, {0}};
+static const struct flag pin_flag[] = {{"pin-dir", 0, &flag_path, "The daemon's pinned BPF objects (default /sys/fs/bpf/fairlead)"},
+				       {0}};
+static const struct flag run_flag[] = {{"run-dir", 0, &flag_path, "The daemon's runtime directory (default /run/fairlead)"}, {0}};
 static const struct flag common_flags[] = {
     {"json", 0, &flag_bool, "Print JSON"},
     {"format", 0, &flag_string, "json, or table (the default)"},
-    {"pin-dir", 0, &flag_path, "The daemon's pinned BPF objects (default /sys/fs/bpf/fairlead)"},
-    {"run-dir", 0, &flag_path, "The daemon's runtime directory (default /run/fairlead)"},
     {"version", 0, &flag_bool, NULL},
     {0},
 };
 
-static void add_flags(struct flag *own, const struct flag *more, bool need_cluster)
+enum use { USED, USED_IN_CLUSTER, UNUSED };
+
+static void add_flags(struct flag *own, const struct flag *more, enum use use)
 {
 	for (const struct flag *flag = flag_first(more); flag; flag = flag_next(flag)) {
 		struct flag *place = own;
@@ -26,7 +29,10 @@ static void add_flags(struct flag *own, const struct flag *more, bool need_clust
 			continue;
 		assert(place < own + TABLE_FLAGS_MAX);
 		*place = *flag;
-		place->needs_cluster = need_cluster;
+		place->needs_cluster = use == USED_IN_CLUSTER;
+		place->is_unused = use == UNUSED;
+		if (place->is_unused)
+			place->about = NULL;
 	}
 }
 
@@ -47,18 +53,22 @@ static void add_row(struct command_table *table, const struct command *given)
 	if (!row->name)
 		*row = *given;
 	row->flags = flags;
+	row->is_in_table = true;
 	row->run = given->run ?: row->run;
 	row->on_node = given->on_node ?: row->on_node;
-	add_flags(flags, given->flags, row->on_node && !given->on_node);
+	add_flags(flags, given->flags, row->on_node && !given->on_node ? USED_IN_CLUSTER : USED);
 }
 
 static void add_common_flags(const struct command *row, struct flag *flags)
 {
 	if (begins_with_service(row->arguments))
-		add_flags(flags, service_flag, false);
+		add_flags(flags, service_flag, USED);
 	if (row->on_node)
-		add_flags(flags, local_flag, false);
-	add_flags(flags, common_flags, false);
+		add_flags(flags, local_flag, USED);
+	add_flags(flags, row->unused, UNUSED);
+	add_flags(flags, common_flags, USED);
+	add_flags(flags, pin_flag, row->on_node ? USED : UNUSED);
+	add_flags(flags, run_flag, row->is_offline ? UNUSED : USED);
 }
 
 void command_table_make(struct command_table *table, const struct command *const *lists, const struct command *const *more)
@@ -105,12 +115,12 @@ const struct flag *command_table_flag(const struct command_table *table, const c
 	return NULL;
 }
 
-static bool takes_next_word(const struct command_table *table, const char *word)
+int command_table_option_words(const struct command_table *table, const char *word)
 {
 	const struct flag *flag = command_table_flag(table, word);
 	const bool has_value = word[1] == '-' ? strchr(word, '=') != NULL : strlen(word) > 2;
 
-	return flag && flag->kind->type && !has_value;
+	return flag && flag->kind->type && !has_value ? 2 : 1;
 }
 
 int command_table_first_word(const struct command_table *table, int argc, char **argv)
@@ -118,7 +128,7 @@ int command_table_first_word(const struct command_table *table, int argc, char *
 	int at = 0;
 
 	while (at < argc && argv[at][0] == '-')
-		at += takes_next_word(table, argv[at]) ? 2 : 1;
+		at += command_table_option_words(table, argv[at]);
 	return at < argc ? at : argc;
 }
 

@@ -9,7 +9,7 @@
  * with `run` has are refused on a node.
  *
  * Each row also gets the common flags: --json, --format, --pin-dir and --run-dir; --local if it has `on_node`; and
- * --service if its first argument is a service.
+ * --service if its first argument is a service. --pin-dir is unused without `on_node`, and --run-dir without a daemon.
  */
 #include "agent/command/command.h"
 
@@ -30,6 +30,8 @@ void command_table_make(struct command_table *table, const struct command *const
 const struct command *command_table_take(const struct command_table *table, int *argc, char **argv);
 /* The flag of any command that the word names; NULL: none has it. */
 const struct flag *command_table_flag(const struct command_table *table, const char *word);
+/* 2 if the option takes the next word as its value, else 1. */
+int command_table_option_words(const struct command_table *table, const char *word);
 /* The index of the first word that is neither an option of any command nor its value; argc if there is none. */
 int command_table_first_word(const struct command_table *table, int argc, char **argv);
 

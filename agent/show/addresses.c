@@ -48,6 +48,27 @@ static int print_table(const struct show *s, const struct dp_addresses *all)
 	return 0;
 }
 
+static bool is_wanted(const struct show *s, struct ip_address address)
+{
+	if (!s->filter)
+		return true;
+	FRONTENDS_FOR_EACH (s->tables, f)
+		if (f.address_be && ip_address_equals(frontends_address(s->tables, &f), address) &&
+		    show_is_wanted(s, names_service_of_frontend(s->names, s->tables, &f)))
+			return true;
+	return false;
+}
+
+static void keep_wanted(const struct show *s, struct dp_addresses *all)
+{
+	uint32_t kept = 0;
+
+	for (uint32_t i = 0; i < all->count; i++)
+		if (is_wanted(s, all->at[i].address) && show_takes_row(s))
+			all->at[kept++] = all->at[i];
+	all->count = kept;
+}
+
 int show_addresses(const struct show *s)
 {
 	struct dp_addresses *all = dp_addresses_read(s->pin_dir);
@@ -57,6 +78,7 @@ int show_addresses(const struct show *s)
 		fprintf(stderr, "fairlead: cannot read the announced addresses: %s\n", strerror(errno));
 		return 1;
 	}
+	keep_wanted(s, all);
 	code = s->json ? print_json(s, all) : print_table(s, all);
 	if (all->skipped)
 		fprintf(stderr, "fairlead: %u more addresses are beyond the limit, and are not announced\n", all->skipped);

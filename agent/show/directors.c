@@ -137,12 +137,15 @@ static void print_table(const json_t *rows)
 	}
 }
 
-int directors_print(json_t *rows, bool as_json)
+int directors_print(const struct cli *cli, json_t *rows)
 {
+	const size_t limit = (size_t)cli_number(cli, "limit");
 	json_t *row;
 	size_t i;
 
-	if (!as_json) {
+	while (limit && json_array_size(rows) > limit)
+		json_array_remove(rows, json_array_size(rows) - 1);
+	if (!cli->json) {
 		print_table(rows);
 		return 0;
 	}
@@ -185,5 +188,5 @@ int show_as_director(const struct show *s)
 	for (const struct server_row *row = list.rows; row < list.rows + list.count; row++)
 		if (show_is_wanted(s, row->service) && !row->is_reply_only)
 			json_array_append_new(rows, row_of(row, node));
-	return directors_print(rows, s->json);
+	return directors_print(s->cli, rows);
 }

@@ -14,8 +14,8 @@ void directors_up_on(const json_t *row, char text[DIRECTORS_UP_SIZE]);
 /* "host2, host3: connection refused", or "" if no director has anything to add. To be freed; NULL: no memory. */
 char *directors_dissent(const json_t *row);
 
-/* Prints a table, or the rows with the key "status". Returns the exit status. */
-int directors_print(json_t *rows, bool as_json);
+/* Prints a table, or the rows with the key "status", after it has dropped those past --limit. Returns the exit status. */
+int directors_print(const struct cli *cli, json_t *rows);
 /* The same with this node as the only director. */
 int show_as_director(const struct show *s);
 #endif

@@ -128,10 +128,12 @@ static int run_if_known(const struct show *s, int (*run)(const struct show *show
 }
 
 /* s has the command, and maybe a filter and the directors. */
-static int open_and_run(struct show *s, int (*run)(const struct show *show))
+static int open_and_run(struct show show, int (*run)(const struct show *show))
 {
+	struct show *s = &show;
 	const struct cli *cli = s->cli;
 	struct error error = {0};
+	uint64_t rows = 0;
 	int status;
 
 	if (dp_view_open(cli->pin_dir, cli->run_dir, &s->view, &error))
@@ -139,6 +141,7 @@ static int open_and_run(struct show *s, int (*run)(const struct show *show))
 	s->pin_dir = cli->pin_dir;
 	s->json = cli->json;
 	s->limit = (uint64_t)cli_number(cli, "limit");
+	s->rows = &rows;
 	s->tables = dp_view_tables(s->view);
 	s->names = names_load(cli->run_dir);
 	if (s->names && !server_list_read(&s->servers, s->view, s->names, cli->run_dir))
@@ -153,7 +156,7 @@ static int open_and_run(struct show *s, int (*run)(const struct show *show))
 
 int local_view_open(const struct cli *cli, const char *service, int (*run)(const struct show *show))
 {
-	return open_and_run(&(struct show){.cli = cli, .filter = service}, run);
+	return open_and_run((struct show){.cli = cli, .filter = service}, run);
 }
 
 int local_view_services(struct cli *cli)
@@ -163,13 +166,13 @@ int local_view_services(struct cli *cli)
 
 int local_view_backends(struct cli *cli, const json_t *directors)
 {
-	return open_and_run(&(struct show){.cli = cli, .filter = cli_service(cli), .directors = directors}, show_backends);
+	return open_and_run((struct show){.cli = cli, .filter = cli_service(cli), .directors = directors}, show_backends);
 }
 
 int local_view_trace(struct cli *cli)
 {
-	if (cli_true(cli, "udp") && cli_true(cli, "mid-flow"))
-		return cli_misused(cli, "--mid-flow is about TCP; give one of --udp and --mid-flow");
+	if (cli_true(cli, "udp"))
+		cli_warn_unused(cli, "mid-flow", "with --udp, because it is about TCP");
 	return local_view_open(cli, NULL, trace);
 }
 
@@ -185,7 +188,7 @@ static int servers(struct cli *cli)
 
 static int addresses(struct cli *cli)
 {
-	return local_view_open(cli, NULL, show_addresses);
+	return local_view_open(cli, cli_service(cli), show_addresses);
 }
 
 static int flows(struct cli *cli)
@@ -292,48 +295,59 @@ static const struct flag_kind limit_kind = {"uint", parse_limit};
 static const struct flag_kind size_kind = {"uint", parse_size};
 static const struct flag_kind one_in_kind = {"uint", parse_one_in};
 
-static const struct flag limit_flags[] = {{"limit", 0, &limit_kind, "Print at most so many"}, {0}};
+const struct flag local_view_limit_flags[] = {{"limit", 0, &limit_kind, "Print at most so many"}, {0}};
 static const struct flag trace_flags[] = {
-    {"src", 0, &flag_name, "The client's ADDRESS:PORT, or for IPv6 [ADDRESS]:PORT"},
-    {"dst", 0, &flag_name, "Its destination: ADDRESS:PORT or NODE:PORT"},
+    {"src", 0, &flag_string, "The client's ADDRESS:PORT, or for IPv6 [ADDRESS]:PORT"},
+    {"dst", 0, &flag_string, "Its destination: ADDRESS:PORT or NODE:PORT"},
     {"udp", 0, &flag_bool, "A UDP datagram, instead of TCP's SYN"},
     {"mid-flow", 0, &flag_bool, "A later packet of a TCP connection"},
     {"size", 0, &size_kind, "Bytes of payload"},
     {0},
 };
 static const struct flag watch_flags[] = {
-    {"client", 0, &flag_name, "Only this client's packets: ADDRESS[/LENGTH]"},
-    {"server", 0, &flag_name, "Only this server's packets: ADDRESS[:PORT]"},
+    {"client", 0, &flag_string, "Only this client's packets: ADDRESS[/LENGTH]"},
+    {"server", 0, &flag_string, "Only this server's packets: ADDRESS[:PORT]"},
     {"dropped", 0, &flag_bool, "Only the dropped packets"},
     {"one-in", 0, &one_in_kind, "A sample of one packet in so many, a power of two"},
     {"write", 'w', &flag_path, "Write pcapng for tcpdump and Wireshark; - is the standard output"},
-    {.more = limit_flags},
+    {.more = local_view_limit_flags},
+};
+const struct flag local_view_old_flags[] = {
+    {"service", 0, &flag_string}, {"from", 0, &flag_string}, {"one-in", 0, &one_in_kind},
+    {"limit", 0, &limit_kind},    {.more = trace_flags},
 };
 
 const struct command local_view_commands[] = {
-    {"services", "[SERVICE]", "List the published ports, their forwarding and their usable backends", .args_max = 1,
-     .on_node = local_view_services, .topic = TOPIC_SHOW, .example = "services"},
-    {"backends", "[SERVICE]", "List this node's backends: state, health, weight, connections, traffic", .args_max = 1,
-     .on_node = backends, .topic = TOPIC_SHOW, .example = "backends web"},
-    {"server ls", "[SERVICE]", "List the servers as all directors see them", .args_max = 1, .on_node = servers, .topic = TOPIC_SHOW,
-     .details = "In static mode and with --local, this node is the only director that is asked.", .example = "server ls web"},
-    {"addresses", "", "List the announced addresses: holders, routes and conflicts", .on_node = addresses, .topic = TOPIC_SHOW,
-     .example = "addresses"},
-    {"flows", "[SERVICE]", "List the connections to servers, and to this node's tasks", NULL, limit_flags, 0, 1, .on_node = flows,
-     .topic = TOPIC_SHOW, .example = "flows web --limit 20"},
+    {"services", "[SERVICE]", "List the published ports, their forwarding and their usable backends", NULL, local_view_limit_flags,
+     0, 1, .on_node = local_view_services, .topic = TOPIC_SHOW, .example = "services", .unused = local_view_old_flags},
+    {"backends", "[SERVICE]", "List this node's backends: state, health, weight, connections, traffic", NULL,
+     local_view_limit_flags, 0, 1, .on_node = backends, .topic = TOPIC_SHOW, .example = "backends web",
+     .unused = local_view_old_flags},
+    {"server ls", "[SERVICE]", "List the servers as all directors see them", NULL, local_view_limit_flags, 0, 1, .on_node = servers,
+     .topic = TOPIC_SHOW, .details = "In static mode and with --local, this node is the only director that is asked.",
+     .example = "server ls web"},
+    {"addresses", "[SERVICE]", "List the announced addresses: holders, routes and conflicts", NULL, local_view_limit_flags, 0, 1,
+     .on_node = addresses, .topic = TOPIC_SHOW, .example = "addresses", .unused = local_view_old_flags},
+    {"flows", "[SERVICE]", "List the connections to servers, and to this node's tasks", NULL, local_view_limit_flags, 0, 1,
+     .on_node = flows, .topic = TOPIC_SHOW, .example = "flows web --limit 20", .unused = local_view_old_flags},
     {"doctor", "", "Test this node, and name what costs speed or safety, with its cure", .on_node = doctor, .topic = TOPIC_DIAGNOSE,
-     .details = "The exit status is 1 if it finds a fault.", .example = "doctor"},
+     .details = "The exit status is 1 if it finds a fault.", .example = "doctor", .unused = local_view_old_flags},
     {"trace", "", "Explain the forwarding decision for one packet, without sending it", NULL, trace_flags,
-     .on_node = local_view_trace, .topic = TOPIC_DIAGNOSE, .example = "trace --src 203.0.113.7:40000 --dst 10.99.0.200:80"},
+     .on_node = local_view_trace, .topic = TOPIC_DIAGNOSE, .example = "trace --src 203.0.113.7:40000 --dst 10.99.0.200:80",
+     .unused = local_view_old_flags},
     {"watch", "[SERVICE]", "Show packets and their verdicts, live", NULL, watch_flags, 0, 1, .on_node = watch,
      .topic = TOPIC_DIAGNOSE, .details = "It also sees the packets that XDP hides from tcpdump. Its JSON is one object a line.",
      .example = "watch web --limit 10\n"
-		"watch --server 10.99.0.11 --limit 10 -w web.pcapng"},
-    {"counters", "", "Count packets by verdict", .on_node = counters, .topic = TOPIC_DIAGNOSE, .example = "counters"},
-    {"usage", "", "Show the used and total capacity of the tables", .on_node = usage, .topic = TOPIC_DIAGNOSE, .example = "usage"},
+		"watch --server 10.99.0.11 --limit 10 -w web.pcapng",
+     .unused = local_view_old_flags},
+    {"counters", "", "Count packets by verdict", .on_node = counters, .topic = TOPIC_DIAGNOSE, .example = "counters",
+     .unused = local_view_old_flags},
+    {"usage", "", "Show the used and total capacity of the tables", .on_node = usage, .topic = TOPIC_DIAGNOSE, .example = "usage",
+     .unused = local_view_old_flags},
     {"dataplane show", "", "Show the active driver and hook, and the self-test", .on_node = dataplane, .topic = TOPIC_DIAGNOSE,
-     .example = "dataplane show", .also = "dataplane"},
+     .example = "dataplane show", .also = "dataplane", .unused = local_view_old_flags},
     {"detach", "", "Remove the data plane and its flows from this node", .on_node = detach,
-     .details = "Stop the daemon first. The node's open connections break, unless a peer takes them over.", .example = "detach"},
+     .details = "Stop the daemon first. The node's open connections break, unless a peer takes them over.", .example = "detach",
+     .unused = local_view_old_flags},
     {0},
 };

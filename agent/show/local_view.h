@@ -9,6 +9,9 @@
 enum { LOCAL_VIEW_NAME_SIZE = 256 }; /* of DNS, with its end */
 
 extern const struct command local_view_commands[];
+extern const struct flag local_view_limit_flags[];
+/* Those that earlier releases took with each of these commands. For a row's `unused`. */
+extern const struct flag local_view_old_flags[];
 
 /* For the rows that extend these commands. */
 int local_view_services(struct cli *cli);

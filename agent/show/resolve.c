@@ -118,6 +118,8 @@ int show_names(const struct show *show, const struct known *known, const char *t
 	for (size_t i = 0; i < known->name_count; i++) {
 		if (found && !is_heard(known, i, &asker))
 			continue;
+		if (!show_takes_row(show))
+			break;
 		if (show->json)
 			json_array_append_new(all, name_json(show, known, &known->names[i]));
 		else

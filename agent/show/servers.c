@@ -233,10 +233,11 @@ static void print_servers(const struct show *s)
 	       "FORWARD", "STATE", "WEIGHT", "ACTIVE", "INACTIVE", "CONNECTIONS", "BYTES IN", "BYTES OUT", t.health_width, "HEALTH",
 	       t.unprinted ? "  UP ON" : "");
 	for (const struct server_row *row = s->servers.rows; row < s->servers.rows + s->servers.count; row++)
-		if (is_wanted(s, row->service))
+		if (is_wanted(s, row->service) && show_takes_row(s))
 			print_server(&t, row);
 	json_object_foreach (t.unprinted, key, told)
-		print_others_server(&t, told);
+		if (show_takes_row(s))
+			print_others_server(&t, told);
 	json_decref(t.unprinted);
 }
 
@@ -247,7 +248,7 @@ void show_servers(const struct show *s, json_t *all)
 		return;
 	}
 	for (const struct server_row *row = s->servers.rows; row < s->servers.rows + s->servers.count; row++)
-		if (is_wanted(s, row->service))
+		if (is_wanted(s, row->service) && show_takes_row(s))
 			json_array_append_new(all, with_outcomes(server_json(row), outcomes_of_row(s, row)));
 }
 

@@ -89,6 +89,20 @@ bool show_is_wanted(const struct show *s, const char *service)
 	return !s->filter || (service && !strcmp(s->filter, service));
 }
 
+static bool has_room(const struct show *s)
+{
+	return !s->limit || *s->rows < s->limit;
+}
+
+bool show_takes_row(const struct show *s)
+{
+	if (!has_room(s))
+		return false;
+	if (s->limit)
+		(*s->rows)++;
+	return true;
+}
+
 /* A ring keeps the backends that are gone for as long as an older generation names them. */
 static uint32_t backends_of(const struct show *s, const struct lb_ring *r)
 {
@@ -322,12 +336,14 @@ int show_services(const struct show *s)
 	FRONTENDS_FOR_EACH (s->tables, f) {
 		if (!is_shown(s, &f) || !families_of(s, &f))
 			continue;
+		if (!s->json && !frontends_range(s->tables, &f))
+			continue;
+		if (!show_takes_row(s))
+			break;
 		if (s->json) {
 			json_array_append_new(all, with_outcomes(with_servers(s, &f, service_json(s, &f)), outcomes_of_frontend(s, &f)));
 			continue;
 		}
-		if (!frontends_range(s->tables, &f))
-			continue;
 		service_row(s, &f, &columns);
 		access_print(s->tables, &f);
 		show_outcomes(outcomes_of_frontend(s, &f));
@@ -394,6 +410,8 @@ static void backend_row(const struct show *s, json_t *all, const char *service, 
 	const bool is_gone = lb_backend_kind(b) == LB_BACKEND_DOWN || lb_backend_kind(b) == LB_BACKEND_NONE;
 	const char *canary = name && *name->canary ? name->canary : NULL;
 
+	if (!show_takes_row(s))
+		return;
 	if (name)
 		snprintf(weight, sizeof(weight), "%u", name->weight);
 	if (s->json) {
@@ -489,7 +507,7 @@ int show_backends(const struct show *s)
 			rows_without_entry(s, all, service, r);
 	}
 	free(seen);
-	if (show_begin_servers(s))
+	if (has_room(s) && show_begin_servers(s))
 		show_servers(s, all);
 	if (s->json)
 		return show_json(all);

@@ -18,7 +18,8 @@ struct show {
 	struct server_list servers;
 	bool json;
 	FILE *out;          /* trace: where its lines go */
-	uint64_t limit;     /* flows, packets: at most so many; 0: no limit */
+	uint64_t limit;     /* rows, packets: at most so many; 0: no limit */
+	uint64_t *rows;     /* those that show_takes_row has counted */
 	const char *filter; /* service's name; NULL: all */
 	const json_t *directors; /* backends: the cluster's rows (directors.h); NULL: it was not asked, or did not tell */
 };
@@ -32,6 +33,8 @@ int show_dataplane(const struct show *s);
 
 /* Does --service let it through? service may be NULL. */
 bool show_is_wanted(const struct show *s, const char *service);
+/* Does --limit let one more row through? Then it is counted. */
+bool show_takes_row(const struct show *s);
 /* Whether the filter names a service that this node publishes, or has backends or tasks of. */
 bool show_knows_service(const struct show *s);
 /* Are there servers to list? Their table follows that of the other backends, if there are both. */

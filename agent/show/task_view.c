@@ -59,19 +59,19 @@ static int trace(struct cli *cli)
 {
 	if (!cli_given(cli, "from"))
 		return local_view_trace(cli);
-	if (cli_given(cli, "src") || cli_true(cli, "mid-flow"))
-		return cli_misused(cli, "--from traces a task's new connection; leave out --src and --mid-flow");
+	cli_warn_unused(cli, "src", "with --from, which names the source");
+	cli_warn_unused(cli, "mid-flow", "with --from, which traces a new connection");
 	return local_view_open(cli, NULL, trace_from_task);
 }
 
 static const struct flag trace_flags[] = {
-    {"from", 0, &flag_name, "A task of this node instead of --src; --dst may then be NAME:PORT"},
+    {"from", 0, &flag_string, "A task of this node instead of --src; --dst may then be NAME:PORT"},
     {0},
 };
 
 const struct command task_view_commands[] = {
-    {"names", "[TASK]", "List the DNS records that all tasks, or one, can resolve", .args_max = 1, .on_node = names,
-     .topic = TOPIC_DIAGNOSE, .example = "names"},
+    {"names", "[TASK]", "List the DNS records that all tasks, or one, can resolve", NULL, local_view_limit_flags, 0, 1,
+     .on_node = names, .topic = TOPIC_DIAGNOSE, .example = "names", .unused = local_view_old_flags},
     {"trace", .flags = trace_flags, .on_node = trace},
     {0},
 };

@@ -318,8 +318,8 @@ static int select_one(const struct selection *meant, const struct static_service
 		matches++;
 	}
 	if (!found)
-		return error_set(error, -ENOENT, "service %s has no backend %s; see: fairlead backends --service %s", s->name,
-				 meant->text, s->name);
+		return error_set(error, -ENOENT, "service %s has no backend %s; see: fairlead server ls %s", s->name, meant->text,
+				 s->name);
 	if (matches == 1)
 		return meant->visit(meant->context, s, found, error);
 	example.port = mesh_server_port(found, s->ports);

@@ -8,7 +8,9 @@ import json
 import os
 import shlex
 import signal
+import socket
 import subprocess
+import tempfile
 import unittest
 
 from arrivals import Arrivals
@@ -89,10 +91,10 @@ class Walk:
             self.assert_refused(self.type(*words_of(balancer_commands(FAIRLEAD)[name].examples[0])), said)
 
     def check_example(self, command, done, spelling):
-        if spelling and "-w" in done.args:
-            self.assert_refused(done, "pcapng")
-            return
         self.assert_done(command, done)
+        if spelling and "-w" in done.args:
+            self.assertIn("has no effect with -w", done.stderr)
+            return
         if not spelling:
             return
         documents = done.stdout.splitlines() if command.name == "watch" else [done.stdout]
@@ -147,6 +149,11 @@ class Walk:
         self.said("server", "drain", "web", self.two.ip)
         for words in ("backends web", "backends --service web", "--serv=web backends", "server ls web", "server list --service web"):
             self.assertEqual(servers(*words.split()), [(self.one.ip, "active", 1), (self.two.ip, "drain", 3)], words)
+
+    def test_lists_take_a_limit_and_a_service(self):
+        self.assertEqual([len(json.loads(self.said("server", "ls", "--limit", limit, "--json"))) for limit in "13"], [1, 2])
+        self.assertEqual(len(self.said("backends", "--limit", "1").splitlines()), 2)
+        self.assertIn(self.address, [row["address"] for row in json.loads(self.said("addresses", "--service", "web", "--json"))])
 
     def test_a_dead_server_has_one_state(self):
         self.two.programs.stop()
@@ -233,7 +240,18 @@ class ClusterTest(Walk, ClusterExample, unittest.TestCase):
     def test_a_service_that_this_node_lacks_is_not_misspelt(self):
         self.said("service", "create", "-d", "--no-resolve-image", "--name", "idle", "--replicas", "0", "nginx")
         self.addCleanup(self.said, "service", "rm", "idle")
-        self.assertEqual(json.loads(self.said("services", "idle", "--json")), [])
+        for command in "services", "addresses":
+            self.assertEqual(json.loads(self.said(command, "idle", "--json")), [])
+
+    def test_backends_does_not_wait_for_a_daemon_that_hangs(self):
+        """Its own run folder has the real one's names, and a socket that nobody serves."""
+        with tempfile.TemporaryDirectory(dir=self.here.folder) as folder, socket.socket(socket.AF_UNIX) as silent:
+            self.here.run(f"ln -s /run/fairlead/names /run/fairlead/director {folder}")
+            silent.bind(f"{folder}/fairlead.sock")
+            silent.listen()
+            done = self.type("backends", "--run-dir", folder)
+        self.assertIn("within a second, so the column UP ON is left out", done.stderr)
+        self.assertEqual((done.returncode, self.one.ip in done.stdout, "UP ON" in done.stdout), (0, True, False), done)
 
     def test_service_ls_counts_servers(self):
         wait_for(lambda: self.said("service", "ls").split()[-4:-1] == ["servers", "2/2", "-"], WAIT_S, "both servers count")

@@ -3,12 +3,10 @@
 
 #include <string.h>
 
-#include "agent/cli/api.h"
+#include "agent/cli/balancer.h"
 #include "agent/show/directors.h"
 #include "control/base/json_auto.h"
 #include "control/store/servers.h"
-
-enum { SERVERS_MS = 7000 }; /* a survey waits 5 s for a node */
 
 static size_t count_labels(const json_t *spec)
 {
@@ -41,12 +39,11 @@ static void increase(json_t *object, const char *key)
 /* {"usable": {SERVICE: N}, "all": {SERVICE: N}}, or null if the cluster does not tell. */
 static json_t *ask_for_counts(const struct cli *cli)
 {
-	AUTO_JSON json_t *rows = NULL;
+	AUTO_JSON json_t *rows = balancer_glance_at_servers(cli, NULL, "the usable servers are not counted");
 	json_t *usable, *all, *row;
 	size_t i;
 
-	api_set_timeout(cli->api, SERVERS_MS);
-	if (api_get(cli->api, NULL, &rows, "fairlead/servers"))
+	if (!rows)
 		return json_null();
 	usable = json_object();
 	all = json_object();

@@ -252,7 +252,7 @@ int show_watch(const struct show *s)
 	int err;
 
 	if (s->json && options.file)
-		return cli_misused(s->cli, "-w writes pcapng and no JSON; give one of -w and --json");
+		cli_warn_unused(s->cli, cli_true(s->cli, "json") ? "json" : "format", "with -w, which writes pcapng");
 	err = watch_filter_make(s, &options, &w.filter, &error);
 	if (!err)
 		err = open_output(options.file, &w.out, &error);

@@ -9,4 +9,5 @@ test('cli', find_program('python3'), args: [files('cli_test.py'), fairlead, fixe
   env: sanitize ? ['FL_SANITIZED=1'] : [], timeout: 600)
 test('cli_failures', find_program('python3'), args: [files('failures_test.py'), fairlead, fixed_clock], timeout: 300)
 test('import', find_program('python3'), args: [files('../import/import_test.py'), fairlead, fairleadd], timeout: 300)
+test('cli_desk', find_program('python3'), args: [files('desk_test.py'), fairlead], timeout: 300)
 test('cli_table', find_program('python3'), args: [files('table_test.py'), fairlead, fairlead_balancer], timeout: 300)

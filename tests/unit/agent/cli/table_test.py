@@ -13,6 +13,11 @@ from lab.commands import balancer_commands, help_of, listed_in, options_in  # no
 
 FAIRLEAD, SMALL = PROGRAMS = [os.path.abspath(path) for path in sys.argv[1:3]]
 
+# Earlier releases took each of these options with each of these commands.
+OLD_VIEWS = {"services", "backends", "addresses", "counters", "flows", "dataplane show", "doctor", "usage", "trace", "names", "watch", "detach"}
+OLD_OPTIONS = {"--service", "--limit", "--src", "--dst", "--from", "--udp", "--mid-flow", "--size", "--one-in"}
+FOLDERS = {"--pin-dir", "--run-dir"}
+
 
 class TableTest(unittest.TestCase):
     def setUp(self):
@@ -40,28 +45,42 @@ class TableTest(unittest.TestCase):
                 with self.subTest(program=program, command=name):
                     self.assertTrue(command.examples)
                     self.assertEqual([example for example in command.examples if not example.startswith(name)], [])
-                    self.assertLessEqual({"--json", "--format", "--pin-dir", "--run-dir"}, set(command.options))
+                    self.assertLessEqual({"--json", "--format"}, set(command.options))
                     asked = subprocess.check_output([program, "help", *name.split()], text=True)
                     self.assertEqual(asked, help_of(program, *name.split()))
                     self.assertEqual(asked, help_of(program, *(command.alias or name).split()))
 
-    def test_each_command_refuses_the_options_of_the_others(self):
+    def test_each_command_refuses_the_options_of_the_others_or_warns(self):
+        """--version keeps the command from running."""
         options = {option for command in balancer_commands(FAIRLEAD).values() for option in command.options}
         for program in PROGRAMS:
             for name, command in balancer_commands(program).items():
                 for option in sorted(options):
-                    if not any(own.startswith(option) for own in command.options):
-                        self.assert_misuse(self.run_line(program, *name.split(), f"{option}=1"), f"unknown flag: {option}\n")
+                    if any(own.startswith(option) for own in command.options):
+                        continue
+                    done = self.run_line(program, *name.split(), "--version", *([] if option in FOLDERS else [f"{option}=1"]))
+                    if option in FOLDERS or (name in OLD_VIEWS and option in OLD_OPTIONS):
+                        self.assertEqual(done.returncode, 0, done)
+                        self.assertIn(f"warning: {option} has no effect on `{name}`", done.stderr)
+                    else:
+                        self.assert_misuse(done, f"unknown flag: {option}\n")
+
+    def test_commands_that_only_ask_a_cluster_have_no_use_for_pins(self):
+        self.assertEqual({name for name, command in balancer_commands(FAIRLEAD).items() if "--pin-dir" not in command.options},
+                         {"history", "rollback", "deny", "server add", "server rm", "import ipvsadm", "import keepalived"})
 
     def test_contradictions(self):
         for words, said in (("flows --format {{.Name}}", "json or table"), ("flows --json --format table", "give one of them"),
                             ("flows --service a --service b", "takes one value"), ("flows a --service b", "--service is one"),
-                            ("weight --service web 3", "--service is one"), ("--limit 3 counters", "unknown flag: --limit"),
-                            ("trace --udp --mid-flow", "about TCP"), ("watch --one-in 3", "power of two"),
+                            ("weight --service web 3", "--service is one"), ("--wait counters", "unknown flag: --wait"),
+                            ("apply -f a.json --file b.json", "--file takes one value"),
+                            ("flows --limit 1 --limit 2", "--limit takes one value"), ("watch --one-in 3", "power of two"),
                             ("--json", "a command is missing"), ("--statik mesh.json", "unknown flag: --statik")):
             for program in PROGRAMS:
                 self.assert_misuse(self.run_line(program, *words.split()), said)
-        self.assert_misuse(self.run_line(FAIRLEAD, "trace", "--from", "web.1", "--src", "10.0.0.1:1"), "leave out --src")
+        self.assertIn("--src has no effect with --from", self.run_line(FAIRLEAD, "trace", "--from", "web.1", "--src", "10.0.0.1:1").stderr)
+        self.assertIn("--mid-flow has no effect with --udp", self.run_line(FAIRLEAD, "trace", "--udp", "--mid-flow").stderr)
+        self.assertEqual(self.run_line(FAIRLEAD, "apply", "-f", "a.json", "-f", "a.json", "--version").returncode, 0)
         self.assert_misuse(self.run_line(FAIRLEAD, "apply", "-f", "mesh.json", "--prune"), "--prune needs a cluster")
 
     def test_dockers_commands_take_json_where_they_take_a_format(self):

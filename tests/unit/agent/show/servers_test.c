@@ -161,6 +161,10 @@ static void services_and_backends(void **state)
 		     "shop 127.0.0.1:81 local standby 1 0 0 28 40 4000 - (backup)\n");
 	assert_shown("backends --json --service shop",
 		     "\"type\": \"tcp\",\n\"state\": \"down\",\n\"reason\": \"connection refused\"");
+	assert_shown("backends shop --limit 2", "10.0.0.12");
+	assert_null(strstr(view_show("backends shop --limit 2", &(int){0}), "10.0.0.13"));
+	assert_null(strstr(view_show("backends shop --limit 2 --json", &(int){0}), "10.0.0.13"));
+	assert_null(strstr(view_show("backends --limit 1", &(int){0}), "SERVER"));
 	assert_null(strstr(view_show("backends --service web", &(int){0}), "SERVER"));
 	assert_null(strstr(view_show("backends --service shop", &(int){0}), "MAC"));
 	assert_shown("usage", "conns 4 512 16896\npools 1 2048 655360\nservers 4 16384 1048576\ncells 4 65536 131072\n");

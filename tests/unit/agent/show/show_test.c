@@ -22,6 +22,10 @@ static void services(void **state)
 	    "4,\n"
 	    "\"backends\": 3,\n\"checksum\": \"00000abc\",\n\"restricted\": false");
 	assert_refused("services --service none --json", 1, "this node has no service none; `fairlead services` lists");
+	assert_null(strstr(view_show("services --limit 1", &code), "one"));
+	assert_null(strstr(view_show("services --limit 1 --json", &code), "one"));
+	assert_shown("services --limit 2", "\none 9000/udp");
+	assert_shown("services --src 10.0.0.1:1", "warning: --src has no effect on `services`");
 	view.node.tables.ports[8000].access = 1;
 	assert_shown("services", "00000abc restricted");
 	/* A ring that is made just now. */
@@ -54,6 +58,9 @@ static void backends(void **state)
 	    "web - - 02:00:00:ff:03:01 down gone - 0.00% 43 4300 1043\n"
 	    "one host1 10.255.1.1 02:00:00:ff:01:01 remote active 1 100.00% 50 5000 1050\n");
 	assert_null(strstr(view_show("backends --service one", &code), "web"));
+	assert_shown("backends --limit 2", "web host1");
+	assert_null(strstr(view_show("backends --limit 2", &code), "host2"));
+	assert_null(strstr(view_show("backends --limit 2 --json", &code), "host2"));
 	assert_shown(
 	    "backends --service one --json",
 	    "\"service\": \"one\",\n\"node\": \"host1\",\n\"address\": \"10.255.1.1\",\n"

@@ -253,7 +253,7 @@ static void commands_that_fail_change_nothing(void **state)
 	assert_int_equal(load(two), 0);
 	is_refusal(command("drain", "10.0.0.11", NULL), "has 2 backends at 10.0.0.11; add the port");
 	is_refusal(command("drain", "10.0.0.11:82", NULL), "has no backend 10.0.0.11:82");
-	is_refusal(command("drain", "web1", NULL), "has no backend web1");
+	is_refusal(command("drain", "web1", NULL), "has no backend web1; see: fairlead server ls ");
 	is_refusal(command("drain", "web/1", NULL), "is not a backend");
 	is_refusal(command("weight", "10.0.0.11:80", "65536"), "is not a weight; use 0 to 65535");
 	is_refusal(command("weight", "10.0.0.11:80", ""), "is not a weight");
