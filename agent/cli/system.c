@@ -92,6 +92,16 @@ static void write_component(const json_t *component, const json_t *server)
 	write_field("  Experimental", 20, json_text(details, "Experimental") ?: "false");
 }
 
+/* The client's, as the daemon reads it. NULL: it has shown none. */
+static void write_certificate(const json_t *certificate)
+{
+	if (!certificate)
+		return;
+	puts(" Certificate:");
+	write_field("  Caller", 20, json_text(certificate, "Caller") ?: "");
+	write_field("  Rights", 20, json_text(certificate, "Rights") ?: "");
+}
+
 static int system_version(struct cli *cli)
 {
 	const char *format = cli_text(cli, "format"), *version = api_version(cli->api);
@@ -121,6 +131,7 @@ static int system_version(struct cli *cli)
 	puts("\nServer:");
 	json_array_foreach (json_object_get(server, "Components"), i, component)
 		write_component(component, server);
+	write_certificate(json_object_get(server, "Certificate"));
 	return 0;
 }
 

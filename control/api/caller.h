@@ -9,6 +9,7 @@
 struct api_caller {
 	char name[API_CALLER_BYTES]; /* as api_request_caller has it */
 	struct api_rights rights;
+	bool has_certificate;
 };
 
 /* Of a connected socket without TLS. */

@@ -30,8 +30,8 @@ struct api_request;
 const char *api_request_method(const struct api_request *request);
 /* The pattern of its route, for logs. */
 const char *api_request_pattern(const struct api_request *request);
-/* Who calls, in printable ASCII and less than API_CALLER_BYTES. At the unix socket it is "root" or "uid 1000"; over TLS
- * the certificate's common name and the client's address, as "alice at 10.0.0.7". */
+/* Who calls, in printable UTF-8 and less than API_CALLER_BYTES. At the unix socket it is "uid 1000 on host2" or
+ * "root (login uid 1000) on host2"; over TLS the certificate's common name and the client's address, as "alice at 10.0.0.7". */
 const char *api_request_caller(const struct api_request *request);
 /* A {name} of the route's pattern, unescaped; asking for one that it has not is a programmer's
  * error. */

@@ -46,6 +46,16 @@ static void ping(struct api_request *request, void *context)
 	api_request_settle(request);
 }
 
+/* The gate lets no other role ask. */
+static json_t *describe_rights(const struct api_rights *rights)
+{
+	if (rights->role == API_ROLE_ADMIN)
+		return json_string("administrator (no limit: root on all nodes)");
+	if (rights->role == API_ROLE_READER)
+		return json_string("reader");
+	return json_sprintf("registrar of %s", rights->services);
+}
+
 /* Components says it all once more, which is what the client prints. There is no Go in it. */
 static void version(struct api_request *request, void *context)
 {
@@ -66,6 +76,10 @@ static void version(struct api_request *request, void *context)
 	    "ApiVersion", API_VERSION_NEWEST, "MinAPIVersion", API_VERSION_OLDEST, "GitCommit",
 	    commit, "GoVersion", "none", "Os", "linux", "Arch", ARCHITECTURE, "KernelVersion",
 	    host.release, "BuildTime", built);
+	if (request->caller.has_certificate)
+		json_object_set_new(
+		    reply, "Certificate",
+		    json_pack("{ss so}", "Caller", request->caller.name, "Rights", describe_rights(&request->caller.rights)));
 	api_reply_json(request, 200, reply);
 }
 

@@ -177,6 +177,7 @@ class PagesTest(unittest.TestCase):
             return {row["server"]: row["weight"] for row in first.engine.get("/fairlead/servers")}
 
         reader.run("Make the certificates")
+        self.assertIn("fairlead-limit:read", reader.run("Sign a request"))
         for host in reader.lab.hosts:
             host.run(f"mkdir -p /etc/fairlead && cp -r {ca}/nodes /etc/fairlead/tls")
         reader.run("Open the port")

@@ -138,7 +138,19 @@ class RequestTest(ApiTest):
 
     def test_the_caller_is_the_sockets_user(self):
         user = f"uid {os.geteuid()}" if os.geteuid() else "root"
-        self.assertEqual(self.start().json("/toy/caller"), (200, {"Caller": user}))
+        with open("/proc/self/loginuid") as file:
+            login = int(file.read())
+        if login not in (os.geteuid(), 2**32 - 1):
+            user += f" (login uid {login})"
+        self.assertEqual(self.start().json("/toy/caller"), (200, {"Caller": f"{user} on {os.uname().nodename}"}))
+
+    def test_the_caller_has_the_user_who_logged_in(self):
+        """The client's process gets its login user as PAM gives one."""
+        script = 'printf 4321 > /proc/self/loginuid || exit 77; exec curl -sS --unix-socket "$0" http://toy/toy/caller'
+        done = subprocess.run(["sh", "-c", script, self.start().path], capture_output=True, text=True, timeout=30, check=False)
+        if done.returncode == 77:
+            self.skipTest("this process cannot have another login user")
+        self.assertIn(f" (login uid 4321) on {os.uname().nodename}", done.stdout, done)
 
     def test_long_query(self):
         toy = self.start()

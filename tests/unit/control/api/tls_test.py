@@ -75,7 +75,9 @@ class LimitTest(Case):
 
     def test_the_caller_is_a_name_and_an_address(self):
         for subject, caller in (("/CN=alice", "alice at 127.0.0.1"), ("/O=nameless", "127.0.0.1"),
-                                ("/CN=Zoë\x1b[2J", "Zo??[2J at 127.0.0.1"), ("/CN=" + "x" * 64, "x" * 64 + " at 127.0.0.1")):
+                                ("/CN=Zoë\x1b[2J", "Zoë?[2J at 127.0.0.1"), ("/CN=Jörg Müller 李 🙂", "Jörg Müller 李 🙂 at 127.0.0.1"),
+                                ("/CN=a\u202eb\u2066c\u200fd\u061ce\x9bf\u2028g", "a?b?c?d?e?f?g at 127.0.0.1"),
+                                ("/CN=" + "李" * 64, "李" * 25 + "? at 127.0.0.1"), ("/CN=" + "x" * 64, "x" * 64 + " at 127.0.0.1")):
             with self.subTest(subject):
                 status, text = self.ask(self.ca.issue("named", CLIENT, subject=subject), "GET", "/toy/caller")
                 self.assertEqual((status, json.loads(text)), (200, {"Caller": caller}))
@@ -182,6 +184,23 @@ class ClientTest(Case):
         own = place("option")
         self.assertEqual(self.caller(f"--tlscert={own}/cert.pem", "--tlskey", own / "key.pem", **variables), "option")
 
+    def test_the_files_may_be_pipes(self):
+        ca, certificate, key = (self.ca.folder / name for name in ("ca.pem", "admin.pem", "admin.key"))
+        for line in (f'"$@" --tlscacert <(cat {ca}) --tlscert <(cat {certificate}) --tlskey <(cat {key}) version',
+                     f'cat {certificate} {key} | "$@" --tlscacert {ca} --tlscert /dev/stdin --tlskey /dev/stdin version'):
+            done = subprocess.run(["bash", "-c", line, "bash", FAIRLEAD, "--tlsverify", "-H", self.HOST], capture_output=True, text=True,
+                                  timeout=2 * PATIENCE_S, check=False)
+            self.assertIn("admin at 127.0.0.1", done.stdout, done)
+
+    def test_version_shows_the_rights_of_a_signed_request(self):
+        """As docs/remote.md says, only the signer's extensions count."""
+        self.ca.openssl("req", "-new", *self.ca.new_key, "-subj", "/CN=asked", "-addext", READ, "-keyout", "asked.key", "-out", "asked.csr")
+        for limit, rights in ((None, "administrator"), (READ, "reader"), (servers_of("web,api"), "registrar of web,api")):
+            (self.ca.folder / "limit").write_text(f"{CLIENT}\n{limit or ''}\n")
+            self.ca.openssl("x509", "-req", "-in", "asked.csr", "-CA", "ca.pem", "-CAkey", "ca.key", "-extfile", "limit", "-out", "asked.pem")
+            self.assertRegex(self.fairlead("-H", self.HOST, *self.ca.options("asked"), "version")[1],
+                             f"\n Certificate:\n  Caller: +asked at 127.0.0.1\n  Rights: +{rights}")
+
     def test_forms_of_the_daemons_address(self):
         options = self.ca.options(self.ca.issue("reader", CLIENT, READ))
         nowhere = f"tcp://127.0.0.1:{next(PORTS)}"
@@ -228,6 +247,7 @@ class ClientTest(Case):
                 ("--tlscacert", "admin.key", "admin.key holds no certificate in PEM; .*--tlscacert"),
                 ("--tlscert", "absent", "cannot read the client's certificate, .*/absent: No such file.*--tlscert"),
                 ("--tlskey", "absent", "cannot read the client's key, .*/absent: No such file.*--tlskey"),
+                ("--tlskey", "/dev/zero", "/dev/zero has more than 1 MiB; .*--tlskey"),
                 ("--tlskey", "admin.pem", "admin.pem holds no private key in PEM; .*--tlskey"),
                 ("--tlskey", "server.key", "server.key is not the key of .*admin.pem"),
                 ("--tlskey", "encrypted.key", "encrypted.key is encrypted; .*openssl pkey")):
@@ -276,7 +296,8 @@ class ClientTest(Case):
     def test_tls_on_one_side_only(self):
         self.assertFails(["-H", self.HOST], f"{self.HOST} speaks only TLS; add --tlsverify")
         with self.serve(None) as host:
-            self.assertEqual(self.fairlead("-H", host, "version")[0], 0)
+            status, said = self.fairlead("-H", host, "version")
+            self.assertEqual((status, "Certificate" in said), (0, False))
             self.assertFails(["-H", host, *self.ca.options("admin")], "does not answer in TLS")
 
 
