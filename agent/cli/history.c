@@ -19,12 +19,23 @@ static int fail(const struct cli *cli)
 	return cli_fail_api(cli);
 }
 
+/* printf pads by bytes, of which a character of UTF-8 may have several. */
+static int count_extra_bytes(const char *text)
+{
+	int count = 0;
+
+	for (; *text; text++)
+		count += (*text & 0xc0) == 0x80;
+	return count;
+}
+
 static void print_change(const json_t *change, int caller_width, size_t lines_max)
 {
 	const json_t *lines = json_object_get(change, "changes");
 	const size_t shown = MIN(json_array_size(lines), lines_max);
 	const size_t omitted = json_array_size(lines) - shown + (size_t)json_number_or(change, "omitted", 0);
 
+	caller_width += count_extra_bytes(json_text(change, "caller") ?: "");
 	printf("%-6lld   %-20s   %-*s   %s\n", json_number_or(change, "number", 0), json_text(change, "time") ?: "", caller_width,
 	       json_text(change, "caller") ?: "", json_text(change, "command") ?: "");
 	for (size_t i = 0; i < shown; i++)

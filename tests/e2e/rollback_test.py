@@ -3,6 +3,7 @@
 """A bad change is noticed, recorded and undone. tests/unit/agent/engine/balancer/ has the rules of a rollback against a model."""
 import concurrent.futures
 import json
+import re
 import socket
 import unittest
 
@@ -70,10 +71,10 @@ class RollbackTest(Changes, unittest.TestCase):
             self.assertEqual(len(verdict.fine), 60, verdict)
             self.assertEqual({each.task[0] for each in verdict.fine}, BOTH)
         bad = self.history()[-4]["number"]
-        self.assertEqual([(each["caller"], each["command"]) for each in self.history()[-4:]],
-                         [("root", "apply -f -"), ("root", f"server add lines {self.two.ip}"), ("root", f"weight lines {self.one.ip} 2"),
-                          ("root", f"rollback of {bad}")])
-        self.assertRegex(self.node.fairlead("history", bad + 1), rf"\n{bad + 1} +20\S+Z +root +server add .*\n +\+ lines: backend {self.two.ip}\n$")
+        caller = rf"root (\(login uid \d+\) )?on {self.node.name}"
+        self.assertEqual([each["command"] for each in self.history()[-4:] if re.fullmatch(caller, each["caller"])],
+                         ["apply -f -", f"server add lines {self.two.ip}", f"weight lines {self.one.ip} 2", f"rollback of {bad}"])
+        self.assertRegex(self.node.fairlead("history", bad + 1), rf"\n{bad + 1} +20\S+Z +{caller} +server add .*\n +\+ lines: backend {self.two.ip}\n$")
 
     def test_verify_undoes_what_does_not_serve(self):
         second = {"published": 8001, "target": HTTP}

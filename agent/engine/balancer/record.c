@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "agent/engine/balancer/record.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <string.h>
 #include <time.h>
@@ -10,6 +9,7 @@
 #include "agent/engine/balancer/balancer.h"
 #include "agent/engine/balancer/facts.h"
 #include "agent/static/difference.h"
+#include "control/api/printable.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "control/store/message.h"
@@ -103,9 +103,7 @@ static void copy_line(const char *line, char to[HISTORY_LINE_BYTES_MAX])
 static void copy_printable(const char *text, char to[HISTORY_LINE_BYTES_MAX])
 {
 	copy_line(text, to);
-	for (char *at = to; *at; at++)
-		if (!isascii(*at) || iscntrl(*at))
-			*at = '?';
+	api_make_printable(to);
 }
 
 /* One that is too large stays out, and no rollback then goes past its change. record->undo.data is for free(). */

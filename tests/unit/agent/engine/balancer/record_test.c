@@ -63,6 +63,17 @@ static void repeated_registration_is_no_change_but_counts(void **state)
 	assert_export(bed, web(80, json_pack("[{ss}]", "address", "10.0.0.1")));
 }
 
+static void callers_words_keep_printable_utf8(void **state)
+{
+	const char *name = "J\u00f6rg\xe2\x80\xae\x1b\xff\xc0\xaf.json"; /* an override of direction, ESC, and no UTF-8 */
+	struct bed *bed = *state;
+	AUTO_JSON json_t *listed = NULL;
+
+	bed_do(bed, change_apply, (struct change){.body = web(80, NULL), .file_name = name});
+	listed = record_list(store_now(bed->store), false);
+	assert_string_equal(json_text(json_array_get(listed, 0), "command"), "apply -f J\u00f6rg\?\?\?\?\?.json");
+}
+
 static void order_of_servers_returns(void **state)
 {
 	struct bed *bed = *state;
@@ -205,6 +216,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(registrations_push_no_apply_out),
 	    TEST(repeated_registration_is_no_change_but_counts),
+	    TEST(callers_words_keep_printable_utf8),
 	    TEST(order_of_servers_returns),
 	    TEST(old_applies_are_out_of_reach),
 	    TEST(reader_sees_no_secret),
