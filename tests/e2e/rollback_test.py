@@ -71,7 +71,7 @@ class RollbackTest(Changes, unittest.TestCase):
             self.assertEqual(len(verdict.fine), 60, verdict)
             self.assertEqual({each.task[0] for each in verdict.fine}, BOTH)
         bad = self.history()[-4]["number"]
-        caller = rf"root (\(login uid \d+\) )?on {self.node.name}"
+        caller = r"root (\(login uid \d+\) )?on host\d"
         self.assertEqual([each["command"] for each in self.history()[-4:] if re.fullmatch(caller, each["caller"])],
                          ["apply -f -", f"server add lines {self.two.ip}", f"weight lines {self.one.ip} 2", f"rollback of {bad}"])
         self.assertRegex(self.node.fairlead("history", bad + 1), rf"\n{bad + 1} +20\S+Z +{caller} +server add .*\n +\+ lines: backend {self.two.ip}\n$")
