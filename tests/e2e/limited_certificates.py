@@ -245,8 +245,10 @@ class LimitedCertificates:
         def fairlead(name, *words, **options):
             return self.host.fairlead(*self.words(client=name), *words, **options)
         for words in (["version"], ["node", "ls"], ["node", "ls", "--format", "json"], ["service", "ls"]):
-            self.assertEqual(fairlead("reader", *words), fairlead("client", *words))
+            as_reader, as_administrator = (fairlead(name, *words).partition(" Certificate:\n")[0] for name in ("reader", "client"))
+            self.assertEqual(as_reader, as_administrator)
             self.assertEqual(self.host.docker(*self.words(client="reader"), *words), self.docker(*words))
+        self.assertRegex(fairlead("reader", "version"), "Rights: +reader")
         self.assertIn("Swarm: active", fairlead("reader", "info"))
         self.assertIn("Swarm: active", self.host.docker(*self.words(client="reader"), "info"))
         self.assertIn(SERVER, fairlead("reader", "server", "ls"))
