@@ -58,7 +58,7 @@ static const struct flag apply_flags[] = {
     {"file", 'f', &flag_string, "The mesh file, or - for the standard input"},
     {"dry-run", 0, &flag_bool, "Check it on all directors and print the difference, but change nothing"},
     {"prune", 0, &flag_bool, "Also remove the settings and the applied services that the file lacks"},
-    {"verify", 0, &flag_bool, "Wait for the first health checks; if a service does not serve, undo the change and fail"},
+    {"verify", 0, &flag_bool, "Fail unless all of the file's services serve, and undo a change that has broken one"},
     {0},
 };
 

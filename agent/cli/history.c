@@ -112,8 +112,8 @@ const struct command history_commands[] = {
     {"history", "[N]", "List a cluster's last 50 changes, with time, caller and difference", history, history_flags, 0, 1,
      .details = "With N it prints that change alone, with up to 100 lines of its difference.", .example = "history"},
     {"rollback", "[N]", "Undo a cluster's last apply, or return to change N", rollback, rollback_flags, 0, 1,
-     .details = "Servers that have been added or removed since, drains and weights stay as they are.\n"
-		"Without N, each call undoes one more apply.",
+     .details = "Servers that have been added or removed since, drains, weights and blocked clients stay as they are.\n"
+		"Without N, each call undoes one more apply, unless --verify has just undone the last.",
      .example = "rollback\nrollback 12 --dry-run"},
     {0},
 };

@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <string.h>
+#include <sys/param.h>
 
 #include "control/base/cleanup.h"
 #include "control/base/id.h"
@@ -13,6 +15,9 @@ void history_draft_clear(struct history_draft *draft)
 {
 	free(draft->record);
 	free(draft->marks);
+	for (size_t i = 0; i < draft->intent_count; i++)
+		free(draft->intents[i]);
+	free((void *)draft->intents);
 	*draft = (struct history_draft){0};
 }
 
@@ -36,6 +41,10 @@ struct history history_of(const struct store_view *view)
 			history.head = object->head;
 		else if (object->record && history.count < HISTORY_KEPT_MAX)
 			history.at[history.count++] = object;
+		if (object->head && object->record) {
+			history.intents = object->record->lines;
+			history.intent_count = object->record->n_lines;
+		}
 	}
 	return history;
 }
@@ -113,7 +122,7 @@ static bool has_news(const struct history *history, const struct history_draft *
 	const uint64_t since = last_undoable(history);
 	size_t known = 0;
 
-	if (draft->record)
+	if (draft->record || (since && draft->intent_count))
 		return true;
 	for (size_t i = 0; i < history->head->n_marks; i++)
 		if (history->head->marked_at[i] >= since && is_in_draft(draft, history->head->marks[i]))
@@ -142,7 +151,65 @@ static void merge_marks(const Fl__HistoryHead *old, const struct history_draft *
 	head->n_marks = head->n_marked_at = count - surplus;
 }
 
-static int write_head(const struct store_view *view, Fl__HistoryHead *head, struct transaction *transaction)
+static int compare_keys(const void *a, const void *b)
+{
+	const char *x = *(char *const *)a, *y = *(char *const *)b;
+
+	return strncmp(x, y, MIN(strcspn(x, "="), strcspn(y, "=")) + 1);
+}
+
+/* sorted: the draft's intents. An intent from before `earliest` has no rollback left to outlive. */
+static bool is_outdated(const char *line, char *const *sorted, size_t count, const Fl__HistoryHead *head)
+{
+	const char *key = line + strcspn(line, " ");
+
+	if (!*key || strtoull(line, NULL, 10) <= head->earliest)
+		return true;
+	key++;
+	return bsearch((const void *)&key, (const void *)sorted, count, sizeof(char *), compare_keys);
+}
+
+/* list->lines has room for the old intents and the new. Returns the block with the new ones' texts for free(), or NULL. */
+static char *merge_intents(const struct history *old, const struct history_draft *draft, const Fl__HistoryHead *head,
+			   Fl__HistoryRecord *list)
+{
+	AUTO_FREE char **sorted = (char **)calloc(draft->intent_count + 1, sizeof(char *));
+	size_t size = 1, used = 0;
+	char *block;
+
+	if (!sorted)
+		return NULL;
+	for (size_t i = 0; i < draft->intent_count; i++) {
+		sorted[i] = draft->intents[i];
+		size += sizeof("18446744073709551615 ") + strlen(sorted[i]);
+	}
+	qsort((void *)sorted, draft->intent_count, sizeof(char *), compare_keys);
+	for (size_t i = 0; i < old->intent_count; i++)
+		if (!is_outdated(old->intents[i], sorted, draft->intent_count, head))
+			list->lines[list->n_lines++] = old->intents[i];
+	block = malloc(size);
+	for (size_t i = 0; block && i < draft->intent_count; i++) {
+		list->lines[list->n_lines++] = block + used;
+		used += (size_t)snprintf(block + used, size - used, "%" PRIu64 " %s", head->last, draft->intents[i]) + 1;
+	}
+	return block;
+}
+
+static void drop_oldest_intents(Fl__HistoryRecord *list)
+{
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < list->n_lines; i++)
+		bytes += strlen(list->lines[i]);
+	while (bytes > HISTORY_INTENTS_BYTES_MAX) {
+		bytes -= strlen(*list->lines);
+		list->lines++;
+		list->n_lines--;
+	}
+}
+
+static int write_head(const struct store_view *view, Fl__HistoryHead *head, Fl__HistoryRecord *intents,
+		      struct transaction *transaction)
 {
 	const Fl__Volume *old = store_get(view, STORE_VOLUME, HEAD_ID);
 	Fl__Volume object = FL__VOLUME__INIT;
@@ -150,6 +217,7 @@ static int write_head(const struct store_view *view, Fl__HistoryHead *head, stru
 	head->has_last = head->has_earliest = true;
 	object.id = (char[]){HEAD_ID};
 	object.head = head;
+	object.record = intents;
 	if (!old)
 		return transaction_create(transaction, &object.base);
 	object.version = old->version;
@@ -162,10 +230,13 @@ int history_append(const struct store_view *view, const struct history_draft *dr
 	const struct history history = history_of(view);
 	const size_t room = history.head->n_marks + draft->mark_count + 1;
 	AUTO_FREE uint64_t *marks = calloc(room, sizeof(*marks)), *marked_at = calloc(room, sizeof(*marked_at));
+	AUTO_FREE char **lines = (char **)calloc(history.intent_count + draft->intent_count + 1, sizeof(char *));
+	AUTO_FREE char *texts = NULL;
+	Fl__HistoryRecord intents = FL__HISTORY_RECORD__INIT;
 	Fl__HistoryHead head = *history.head;
 	int err = 0;
 
-	if (!marks || !marked_at)
+	if (!marks || !marked_at || !lines)
 		return -ENOMEM;
 	*number = draft->record ? head.last + 1 : 0;
 	if (!has_news(&history, draft))
@@ -177,5 +248,10 @@ int history_append(const struct store_view *view, const struct history_draft *dr
 	head.marks = marks;
 	head.marked_at = marked_at;
 	merge_marks(history.head, draft, &head);
-	return write_head(view, &head, transaction);
+	intents.lines = lines;
+	texts = merge_intents(&history, draft, &head, &intents);
+	if (!texts)
+		return -ENOMEM;
+	drop_oldest_intents(&intents);
+	return write_head(view, &head, &intents, transaction);
 }

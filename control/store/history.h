@@ -9,6 +9,9 @@
  *
  * A *mark* says when a registration or a drain last set something. A rollback leaves that thing alone, even after the
  * record has gone.
+ *
+ * An *intent* is a line "KEY=VALUE" that says what such a command meant. It replaces an earlier one of the same key. The head's
+ * object keeps them as the lines of a record without a number, each after the newest number at its time and a space.
  */
 #include "control/store/transaction.h"
 
@@ -20,13 +23,16 @@ enum {
 	HISTORY_UNDO_BYTES_MAX = 1 << 20,  /* of a record, packed */
 	HISTORY_UNDOS_BYTES_MAX = 8 << 20, /* of all */
 	HISTORY_MARKS_MAX = 1 << 15,       /* two for each server that the tables hold */
+	HISTORY_INTENTS_BYTES_MAX = 256 << 10,
 };
 
-/* What a change adds to the history. It starts as zeros, and owns both parts. */
+/* What a change adds to the history. It starts as zeros, and owns its parts. */
 struct history_draft {
 	Fl__HistoryRecord *record; /* one block (message.h), without a number yet. NULL: nothing changes */
 	uint64_t *marks;           /* ascending, each once */
 	size_t mark_count;
+	char **intents; /* with different keys */
+	size_t intent_count;
 };
 void history_draft_clear(struct history_draft *draft);
 
@@ -35,6 +41,8 @@ struct history {
 	const Fl__Volume *at[HISTORY_KEPT_MAX];
 	size_t count;
 	const Fl__HistoryHead *head; /* never NULL */
+	char *const *intents;        /* oldest first */
+	size_t intent_count;
 };
 struct history history_of(const struct store_view *view);
 

@@ -89,6 +89,7 @@ class RollbackTest(Changes, unittest.TestCase):
                 self.assertNotIn("warning: service", self.apply([self.web(**keys)], *["--verify"] * len(keys)))
                 before = self.export()
                 self.assertRegex(self.apply([self.web(**keys) | bad], "--verify", refused=True), f"{words}.*; change [0-9]+ has been undone")
+                self.assertRegex(self.run_on(None, "rollback").stderr, "change [0-9]+ is already undone; to go further back")
                 self.assertEqual(self.export(), before)
         wait_for(lambda: self.answers() == [BOTH] * 3, WAIT_S, "both servers serve")
 
@@ -105,10 +106,41 @@ class RollbackTest(Changes, unittest.TestCase):
 
     def test_verify_says_what_it_cannot_know(self):
         self.apply([self.web(self.one)])
-        self.assertIn("nothing has tried its servers", self.apply([self.web(self.one, scheduler="rr")], "--verify"))
-        dead = with_target(self.web(self.one, check=TCP), CLOSED)
-        self.apply([dead])
-        self.assertIn("as before the change", self.apply([dead | {"scheduler": "wlc"}], "--verify"))
+        self.assertIn("nothing has tried its servers", self.apply([self.web(self.one) | {"ports": [{"published": 8000, "protocol": "udp"}]}], "--verify"))
+
+    def test_verify_fails_while_a_service_is_down(self):
+        empty = {"name": "empty", "ports": [{"published": 8001}]}
+        for keys in {"check": TCP}, {}:
+            with self.subTest(keys=keys):
+                good = self.web(self.one, **keys)
+                dead = with_target(good, CLOSED)
+                self.apply([dead, empty])
+                self.assertRegex(self.apply([dead, empty], "--verify", refused=True), "web does not serve.*nothing to undo; see: fairlead history")
+                for services in [dead, empty | {"scheduler": "rr"}], [dead | {"scheduler": "wlc"}]:
+                    status, reply = self.node.engine.ask("PUT", "/fairlead/mesh?verify", {"services": services})
+                    self.assertEqual((status, reply["undone"], reply["number"]), (409, False, self.last()["number"]))
+                    self.assertIn("did not serve before either", reply["message"])
+                self.apply([good, empty], "--verify")
+                self.assertEqual(self.apply([good, empty], "--verify"), "no difference\n")
+
+    def test_verify_that_is_overtaken(self):
+        good = self.web(self.one, check={"type": "tcp", "interval": "1m", "timeout": "20s"})
+        self.silence(self.one)
+        self.apply([good])
+        number = self.last()["number"]
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            verifying = pool.submit(self.apply, [good | {"backends": [self.one.backend(port=CLOSED), self.one.backend(backup=True)]}], "--verify", refused=True)
+            wait_for(lambda: "not checked yet" in self.node.fairlead("server", "ls"), WAIT_S, "the new check runs")
+            self.lab.host(2).fairlead("rollback")
+            self.assertIn(f"not verified, because change {number + 2} (rollback of {number + 1}, by root", verifying.result())
+
+    def test_commands_hold_for_what_returns(self):
+        self.apply([self.web()])
+        self.apply([self.web(name="www") | {"backends": [self.one.backend(port=CLOSED), self.two.backend(port=CLOSED)]}], "--prune")
+        self.node.fairlead("drain", self.one.ip)
+        self.node.fairlead("server", "add", "www", "10.99.0.13")
+        self.assertIn("`server add www 10.99.0.13` is not carried over", self.run_on(None, "rollback").stderr)
+        self.assertEqual(self.answers(), [{"two"}] * 3)
 
     def test_docker_and_prune_are_undone_with_their_drains(self):
         self.apply([self.web()])
@@ -177,7 +209,7 @@ class InterruptionsTest(Changes, unittest.TestCase):
         self.apply([good])
         self.assertIn("no result of its checks yet", self.apply([bad]))
         self.node.fairlead("rollback")
-        for between, words in ([self.web(name="other", port=8001)], "has been undone"), ([bad | {"scheduler": "rr"}], "stays in force"):
+        for between, words in ([self.web(name="other", port=8001)], "has been undone"), ([bad | {"scheduler": "rr"}], "has set the same services since"):
             with self.subTest(words=words), concurrent.futures.ThreadPoolExecutor() as pool:
                 number = self.last()["number"]
                 verifying = pool.submit(self.apply, [bad], "--verify", refused=True)

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "agent/engine/balancer/facts.h"
+#include "agent/engine/balancer/intents.h"
 #include "agent/engine/balancer/record.h"
 #include "agent/static/field.h"
 #include "control/base/cleanup.h"
@@ -60,6 +61,7 @@ int change_plan(struct change *c, change_planner *planner)
 	change_clear(c);
 	c->concerns_all = c->is_of_servers = false;
 	c->undoes = 0;
+	c->follows = history_of(c->view).head->last;
 	c->transaction = transaction_new(clock_wall_ns(), true);
 	c->removed = json_object();
 	c->restored = json_object();
@@ -193,6 +195,18 @@ static void name_command(struct change *c, const struct mesh *mesh, const char *
 		    value ? " " : "", value ?: "");
 }
 
+/* The mesh is that of load(), in which the command has found its server. */
+static int note_intent(struct change *c, const struct mesh *mesh, const char *kind, const char *value)
+{
+	struct host_port at;
+
+	if (!host_port_parse(c->server, &at))
+		return 0;
+	if (intents_add(&c->draft, kind, c->service ? mesh->services->name : NULL, host_port_text(&at).text, value))
+		return error_set(&c->error, -ENOMEM, "out of memory");
+	return 0;
+}
+
 /* Sets file to the stored service that the request names, or to all. */
 static int load(struct change *c, struct overrides *overrides, struct mesh **mesh)
 {
@@ -285,6 +299,8 @@ int change_remove_server(struct change *c)
 	name_command(c, mesh, "server rm", NULL);
 	if (overrides_select(mesh, c->service ? mesh->services->name : NULL, c->server, remove_selected, &(struct removal){c, mesh},
 			     &c->error))
+		return c->error.code;
+	if (note_intent(c, mesh, "server", "removed"))
 		return c->error.code;
 	return change_write(c);
 }
@@ -382,6 +398,8 @@ static int drain_departed(struct change *c, const struct mesh *mesh)
 			continue;
 		if (!mesh_find_service(mesh, json_text(row, "service")) || !overrides_means(&at, json_text(row, "server")))
 			continue;
+		if (note_intent(c, mesh, "state", "drain"))
+			return c->error.code;
 		error_set(&c->error, 0, OVERRIDES_HAS_LEFT, c->server);
 		return json_array_append_new(c->lines, json_string(c->error.message)) ? -ENOMEM : 0;
 	}
@@ -425,6 +443,10 @@ int change_override(struct change *c)
 		err = run_command(c, mesh, &overrides, "weight", weight);
 	if (!err)
 		err = note_decided(c, mesh, state != NULL, weight != NULL);
+	if (!err && state)
+		err = note_intent(c, mesh, "state", state);
+	if (!err && weight)
+		err = note_intent(c, mesh, "weight", weight);
 	for (uint32_t i = 0; !err && i < mesh->service_count; i++) {
 		Fl__Service service = *service_named(c->view, mesh->services[i].name);
 		AUTO_FREE char *text = overrides_text(&overrides, service.spec->name);

@@ -26,10 +26,11 @@ struct change {
 	struct history_draft draft;
 	char command[HISTORY_LINE_BYTES_MAX]; /* for the history */
 	bool is_of_servers;                   /* a registration, a drain, a weight or a deny */
+	uint64_t follows;                     /* the last change in its view */
 	uint64_t undoes;                      /* the change that it takes back; else 0 */
 	json_t *removed;                      /* an object, whose keys are the services to remove */
 	json_t *restored;                     /* by a rollback: {SERVICE: {"labels": for a new one, "overrides": TEXT}} */
-	json_t *judged;                       /* an object, whose keys are the services whose verdicts the answer has */
+	json_t *judged;                       /* the services whose verdicts the answer has: {SERVICE: whether it changes} */
 	struct trials trials;
 	json_t *file;      /* with the services that the request is about */
 	json_t *touched;   /* the position there of each that changes, by its name; -1: it is removed */
@@ -49,6 +50,8 @@ change_planner change_override;
 change_planner change_deny; /* deny.c */
 /* rollback.c: undoes the last apply in force; returns to `target`; undoes `target` alone, unless others build on it. */
 change_planner change_undo_last, change_return, change_take_back;
+/* -EBUSY if a later apply or rollback has set the services of the stored change `number`, or with 0 those of `judged`. */
+int change_check_in_force(const struct change *change, uint64_t number, struct error *error);
 
 int change_plan(struct change *change, change_planner *planner);
 void change_clear(struct change *change);

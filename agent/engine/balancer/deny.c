@@ -4,6 +4,7 @@
 
 #include "agent/engine/balancer/change.h"
 #include "agent/engine/balancer/facts.h"
+#include "agent/engine/balancer/intents.h"
 #include "agent/engine/balancer/record.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
@@ -351,6 +352,20 @@ static void name_command(const struct denial *d)
 		    json_object_iter_key(json_object_iter(adds ? d->added : d->removed)), count > 1 ? ",..." : "");
 }
 
+static int note_intents(struct change *c, json_t *clients, const char *value)
+{
+	const Fl__Service *service = NULL;
+	const char *client;
+	json_t *text;
+
+	if (c->service)
+		service = service_named(c->view, c->service) ?: store_get(c->view, STORE_SERVICE, c->service);
+	json_object_foreach (clients, client, text)
+		if (intents_add(&c->draft, "deny", service ? service->spec->name : NULL, client, value))
+			return -ENOMEM;
+	return 0;
+}
+
 int change_deny(struct change *c)
 {
 	AUTO_JSON json_t *added = json_object(), *removed = json_object(), *found = json_object(), *lists = json_object();
@@ -366,6 +381,8 @@ int change_deny(struct change *c)
 		err = refuse_unknown(&d);
 	if (err)
 		return err;
+	if (note_intents(c, added, "true") || note_intents(c, removed, "false"))
+		return -ENOMEM;
 	warn_of_nodes(&d);
 	c->is_of_servers = true;
 	name_command(&d);

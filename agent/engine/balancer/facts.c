@@ -18,11 +18,7 @@ static const struct {
 } settables[] = {{"state", "active"}, {"weight", "1"}};
 enum { SETTABLES = sizeof(settables) / sizeof(settables[0]) };
 
-struct fact_name {
-	char text[sizeof("weight ") + sizeof(struct host_port_text)];
-};
-
-static struct fact_name fact_name(const char *kind, const char *subject)
+struct fact_name fact_name(const char *kind, const char *subject)
 {
 	struct fact_name name;
 
@@ -30,8 +26,7 @@ static struct fact_name fact_name(const char *kind, const char *subject)
 	return name;
 }
 
-/* NULL: the fact is of another kind. */
-static const char *subject_of(const char *fact, const char *kind)
+const char *facts_subject(const char *fact, const char *kind)
 {
 	const size_t length = strlen(kind);
 
@@ -70,7 +65,7 @@ void facts_visit_overrides(const char *text, override_visitor *visit, void *cont
 	}
 }
 
-static void set_in_force(json_t *facts, const char *kind, const char *server, const char *value)
+void facts_set_in_force(json_t *facts, const char *kind, const char *server, const char *value)
 {
 	const bool is_weight = !strcmp(kind, "weight");
 	const bool is_listed = json_object_get(facts, fact_name("server", server).text);
@@ -86,7 +81,7 @@ static void set_in_force(json_t *facts, const char *kind, const char *server, co
 static void add_override(void *facts, const char *service, const char *kind, const char *server, const char *value)
 {
 	(void)service;
-	set_in_force(facts, kind, server, value);
+	facts_set_in_force(facts, kind, server, value);
 }
 
 static void add_keys(json_t *facts, json_t *object)
@@ -121,8 +116,8 @@ static void add_servers(json_t *facts, const json_t *backends)
 		json_object_set(facts, fact_name("server", server.text).text, backend);
 		for (size_t k = 0; k < SETTABLES; k++)
 			if (json_object_get(backend, settables[k].kind))
-				set_in_force(facts, settables[k].kind, server.text,
-					     word_of(json_object_get(backend, settables[k].kind), "").text);
+				facts_set_in_force(facts, settables[k].kind, server.text,
+						   word_of(json_object_get(backend, settables[k].kind), "").text);
 	}
 	json_object_set_new(facts, FACT_ORDER, order);
 }
@@ -191,8 +186,8 @@ static json_t *select_kind(json_t *facts, const char *kind)
 	const char *fact;
 
 	json_object_foreach (facts, fact, value)
-		if (subject_of(fact, kind))
-			json_object_set(selected, subject_of(fact, kind), value);
+		if (facts_subject(fact, kind))
+			json_object_set(selected, facts_subject(fact, kind), value);
 	return selected;
 }
 
@@ -303,16 +298,16 @@ uint64_t facts_mark(const char *service, const char *kind, const char *server)
 
 size_t facts_guards(const char *service, const char *fact, uint64_t marks[2])
 {
-	if (subject_of(fact, "deny")) {
-		marks[0] = facts_mark(service, "deny", subject_of(fact, "deny"));
+	if (facts_subject(fact, "deny")) {
+		marks[0] = facts_mark(service, "deny", facts_subject(fact, "deny"));
 		return 1;
 	}
-	if (subject_of(fact, "server")) {
-		marks[0] = facts_mark(service, "server", subject_of(fact, "server"));
+	if (facts_subject(fact, "server")) {
+		marks[0] = facts_mark(service, "server", facts_subject(fact, "server"));
 		return 1;
 	}
 	for (size_t k = 0; k < SETTABLES; k++) {
-		const char *server = subject_of(fact, settables[k].kind);
+		const char *server = facts_subject(fact, settables[k].kind);
 
 		if (!server)
 			continue;

@@ -19,10 +19,20 @@
  */
 #include <jansson.h>
 
+#include "control/base/host_port.h"
 #include "control/store/store.h"
 
 #define FACTS_SETTINGS ""
 #define FACT_SERVICE   "service"
+
+struct fact_name {
+	char text[sizeof("weight ") + sizeof(struct host_port_text)];
+};
+struct fact_name fact_name(const char *kind, const char *subject);
+/* NULL: the fact is of another kind. */
+const char *facts_subject(const char *fact, const char *kind);
+/* kind: "state" or "weight". value: as an override's line has it. */
+void facts_set_in_force(json_t *facts, const char *kind, const char *server, const char *value);
 
 /* These return new references, and NULL for lack of memory. A service that is NULL or has no servers has no facts. */
 json_t *facts_of_service(const Fl__Service *service);

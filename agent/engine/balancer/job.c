@@ -63,6 +63,8 @@ static unsigned int status_of(int err)
 	switch (err) {
 	case -ENOENT:
 		return 404;
+	case -EALREADY:
+		return 409;
 	case -ENOMEM:
 		return 500;
 	case -ENOLINK:

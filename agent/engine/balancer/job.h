@@ -32,7 +32,8 @@ struct job {
 	json_t *result; /* the answer so far */
 	json_t *latest; /* each node's last answer */
 	uint64_t in_force_ms;
-	bool is_undoing; /* change is no longer the request's, but its undo */
+	struct error replaced; /* by a later change; code 0: it is not */
+	bool is_undoing;       /* change is no longer the request's, but its undo */
 };
 
 /* NULL: no memory. */

@@ -1,16 +1,22 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
  * A rollback takes the present facts (facts.h), and gives them the earlier values of each record that it undoes, newest first.
- * A fact that a registration or a drain has set since that record stays. The result is written as an applied file is.
+ * A fact that a registration or a drain has set since that record stays, and those commands are repeated on what returns
+ * (intents.h). The result is written as an applied file is.
  */
 #include <errno.h>
 #include <inttypes.h>
 
 #include "agent/engine/balancer/change.h"
 #include "agent/engine/balancer/facts.h"
+#include "agent/engine/balancer/intents.h"
 #include "agent/engine/balancer/record.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
+
+#define VERIFY_UNDO "undo of %" PRIu64 " by --verify"
+
+enum { WARNINGS_MAX = 20 }; /* of one kind */
 
 struct mark {
 	uint64_t mark, at; /* in this order, for history_compare_marks */
@@ -21,6 +27,7 @@ struct rollback {
 	struct history history;
 	struct mark *marks; /* ascending */
 	json_t *facts;      /* by service, of those that a record has touched */
+	json_t *present;    /* the same before the rollback */
 };
 
 static int sort_marks(struct rollback *r)
@@ -36,8 +43,9 @@ static int sort_marks(struct rollback *r)
 	return 0;
 }
 
-static bool is_set_since(const struct rollback *r, uint64_t number, const char *service, const char *fact)
+static bool is_set_since(const void *rollback, uint64_t number, const char *service, const char *fact)
 {
+	const struct rollback *r = rollback;
 	uint64_t guards[2];
 	const size_t count = facts_guards(service, fact, guards);
 
@@ -62,6 +70,8 @@ static json_t *facts_of(const struct rollback *r, const char *service)
 		json_object_set_new(r->facts, service, facts_of_service(service_named(view, service)));
 	else
 		json_object_set_new(r->facts, service, facts_of_settings(store_cluster(view)->spec));
+	if (json_object_set_new(r->present, service, json_copy(json_object_get(r->facts, service))))
+		return NULL;
 	return json_object_get(r->facts, service);
 }
 
@@ -150,11 +160,56 @@ static int write_facts(const struct rollback *r)
 	return change_write(c);
 }
 
+static void warn(struct change *c, const json_t *sentences, const char *others)
+{
+	const size_t count = json_array_size(sentences);
+
+	for (size_t i = 0; i < count && i < WARNINGS_MAX; i++)
+		json_array_append(c->warnings, json_array_get(sentences, i));
+	if (count > WARNINGS_MAX)
+		json_array_append_new(c->warnings, json_sprintf("%zu more %s", count - WARNINGS_MAX, others));
+}
+
+static void list_lost_registrations(const struct rollback *r, uint64_t since, const char *service, json_t *losses)
+{
+	json_t *facts = json_object_get(r->present, service), *value;
+	const char *fact;
+
+	json_object_foreach (facts, fact, value) {
+		const char *server = facts_subject(fact, "server");
+
+		if (!server || !is_set_since(r, since, service, fact))
+			continue;
+		json_array_append_new(
+		    losses,
+		    json_sprintf("service %s: `server add %s %s` is not carried over, because the rollback removes the service",
+				 service, service, server));
+	}
+}
+
+static int write_with_commands(const struct rollback *r, uint64_t since)
+{
+	const struct intents_scene scene = {&r->history, since, r->present, r->facts, is_set_since, r};
+	AUTO_JSON json_t *losses = json_array();
+	const char *service;
+	json_t *value;
+	int err = intents_repeat(&scene, losses);
+
+	if (!err)
+		err = write_facts(r);
+	if (err)
+		return err;
+	json_object_foreach (r->change->removed, service, value)
+		list_lost_registrations(r, since, service, losses);
+	warn(r->change, losses, "commands are not carried over; see: fairlead history");
+	return 0;
+}
+
 /* Undoes the records from `first` to `last`. An undo of an earlier change stays, unless the rollback returns to that time. */
 static int roll_back(struct change *c, const struct history *history, uint64_t first, uint64_t last)
 {
-	AUTO_JSON json_t *facts = json_object();
-	struct rollback r = {.change = c, .history = *history, .facts = facts};
+	AUTO_JSON json_t *facts = json_object(), *present = json_object();
+	struct rollback r = {.change = c, .history = *history, .facts = facts, .present = present};
 	int err = sort_marks(&r);
 
 	for (size_t i = history->count; !err && i--;) {
@@ -164,37 +219,77 @@ static int roll_back(struct change *c, const struct history *history, uint64_t f
 		if (record->number >= first && record->number <= last && record->has_undo && !is_earlier_undo)
 			err = undo_record(&r, record);
 	}
-	free(steal_ptr(&r.marks));
-	return err ?: write_facts(&r);
+	if (!err)
+		err = write_with_commands(&r, first);
+	free(r.marks);
+	return err;
 }
 
-static bool is_undone(const struct history *history, uint64_t number)
+/* NULL: nothing has undone that change. */
+static const Fl__HistoryRecord *find_undo(const struct history *history, uint64_t number)
 {
 	for (size_t i = 0; i < history->count; i++)
 		if (history->at[i]->record->undoes == number)
-			return true;
-	return false;
+			return history->at[i]->record;
+	return NULL;
 }
 
-static bool is_in_force(const struct history *history, const Fl__HistoryRecord *record)
+/* The newest apply or return within reach, or NULL. */
+static const Fl__HistoryRecord *find_last_apply(const struct history *history, bool only_in_force)
 {
-	return record->kind == FL__HISTORY_RECORD__KIND__CONFIGURATION && !is_undone(history, record->number);
+	for (size_t i = history->count; i--;) {
+		const Fl__HistoryRecord *record = history->at[i]->record;
+
+		if (record->number <= history->head->earliest || record->kind != FL__HISTORY_RECORD__KIND__CONFIGURATION)
+			continue;
+		if (!only_in_force || !find_undo(history, record->number))
+			return record;
+	}
+	return NULL;
 }
 
+static bool is_undone_by_verify(const struct history *history, uint64_t number)
+{
+	const Fl__HistoryRecord *undo = find_undo(history, number);
+	char command[HISTORY_LINE_BYTES_MAX];
+
+	snprintf(command, sizeof(command), VERIFY_UNDO, number);
+	return undo && !strcmp(undo->command ?: "", command);
+}
+
+/* Whoever names no change may not know which one is next. */
+static void warn_of_removals(struct change *c)
+{
+	AUTO_JSON json_t *sentences = json_array();
+	const char *service;
+	json_t *value;
+
+	json_object_foreach (c->removed, service, value)
+		json_array_append_new(sentences, json_sprintf("the rollback removes service %s, which change %" PRIu64
+							      " has created; to bring it back: fairlead rollback %" PRIu64,
+							      service, c->undoes, c->follows));
+	warn(c, sentences, "services are removed");
+}
+
+/* After a failed `apply --verify` the caller means that apply, and not the good one before it. */
 int change_undo_last(struct change *c)
 {
 	const struct history history = history_of(c->view);
+	const Fl__HistoryRecord *newest = find_last_apply(&history, false), *in_force = find_last_apply(&history, true);
+	int err;
 
-	for (size_t i = history.count; i--;) {
-		const Fl__HistoryRecord *record = history.at[i]->record;
-
-		if (record->number <= history.head->earliest || !is_in_force(&history, record))
-			continue;
-		c->undoes = record->number;
-		change_name(c, "rollback of %" PRIu64, c->undoes);
-		return roll_back(c, &history, c->undoes, UINT64_MAX);
-	}
-	return error_set(&c->error, -ENOENT, "the history has no apply left to undo; see: fairlead history --all");
+	if (!in_force)
+		return error_set(&c->error, -ENOENT, "the history has no apply left to undo; see: fairlead history --all");
+	if (is_undone_by_verify(&history, newest->number))
+		return error_set(&c->error, -EALREADY,
+				 "change %" PRIu64 " is already undone; to go further back: fairlead rollback %" PRIu64,
+				 newest->number, in_force->number - 1);
+	c->undoes = in_force->number;
+	change_name(c, "rollback of %" PRIu64, c->undoes);
+	err = roll_back(c, &history, c->undoes, UINT64_MAX);
+	if (!err)
+		warn_of_removals(c);
+	return err;
 }
 
 int change_return(struct change *c)
@@ -226,24 +321,39 @@ static bool shares_services(json_t *undo, const Fl__HistoryRecord *record)
 	return false;
 }
 
-int change_take_back(struct change *c)
+int change_check_in_force(const struct change *c, uint64_t number, struct error *error)
 {
 	const struct history history = history_of(c->view);
-	AUTO_JSON json_t *own = NULL;
+	const uint64_t since = number ?: c->follows;
+	const Fl__HistoryRecord *own = NULL;
+	AUTO_JSON json_t *services = NULL;
 
-	if (c->target <= history.head->earliest)
-		return error_set(&c->error, -ENOENT, "the history does not have what it replaced; apply the earlier file");
 	for (size_t i = 0; i < history.count; i++) {
 		const Fl__HistoryRecord *record = history.at[i]->record;
 
-		if (record->number == c->target)
-			own = record_undo(record);
-		else if (own && record->has_undo && shares_services(own, record))
-			return error_set(&c->error, -EBUSY,
-					 "change %" PRIu64 " by %s has set the same services since; see: fairlead history",
-					 record->number, record->caller);
+		if (record->number == number)
+			own = record;
+		if (record->number <= since || record->kind == FL__HISTORY_RECORD__KIND__SERVERS)
+			continue;
+		if (!services)
+			services = own && own->has_undo ? record_undo(own) : json_incref(c->judged);
+		if (shares_services(services, record))
+			return error_set(error, -EBUSY,
+					 "change %" PRIu64 " (%s, by %s) has set the same services since; see: fairlead history",
+					 record->number, record->command, record->caller);
 	}
+	return 0;
+}
+
+int change_take_back(struct change *c)
+{
+	const struct history history = history_of(c->view);
+
+	if (c->target <= history.head->earliest)
+		return error_set(&c->error, -ENOENT, "the history does not have what it replaced; apply the earlier file");
+	if (change_check_in_force(c, c->target, &c->error))
+		return c->error.code;
 	c->undoes = c->target;
-	change_name(c, "undo of %" PRIu64 " by --verify", c->undoes);
+	change_name(c, VERIFY_UNDO, c->undoes);
 	return roll_back(c, &history, c->target, c->target);
 }

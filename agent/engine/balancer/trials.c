@@ -54,24 +54,25 @@ static bool can_be_tried(const struct static_backend *b)
 	return ip_address_is_set(b->address) && (b->forward == LB_FORWARD_FULLNAT || b->forward == LB_FORWARD_NAT);
 }
 
-/* A port needs none if it keeps one of its destinations, or a check speaks for one. */
+/* A port needs none if a check speaks for one of its destinations. */
 static void choose_servers(struct trial *trial, const struct static_service *s, const struct dp_port *port, const json_t *listed,
 			   json_int_t target)
 {
 	for (const struct static_backend *b = s->backends; b < s->backends + s->backend_count; b++) {
 		if (b->backup || b->state != DP_ACTIVE || !b->weight)
 			continue;
-		if (!can_be_tried(b) || is_covered(s, b, port) || has_served(listed, target, b, port)) {
+		if (!can_be_tried(b) || is_covered(s, b, port)) {
 			trial->server_count = 0;
 			return;
 		}
+		trial->is_kept |= has_served(listed, target, b, port);
 		if (trial->server_count < TRIAL_SERVERS_MAX)
 			trial->servers[trial->server_count++] =
 			    (struct trial_server){.address = b->address, .port = mesh_server_port(b, port), .fd = -1};
 	}
 }
 
-int trials_choose(struct trials *trials, const struct static_service *s, const json_t *before)
+int trials_choose(struct trials *trials, const struct static_service *s, const json_t *before, bool kept)
 {
 	AUTO_JSON json_t *listed = json_object();
 	const json_t *backend;
@@ -87,7 +88,9 @@ int trials_choose(struct trials *trials, const struct static_service *s, const j
 			continue;
 		memcpy(trial.service, s->name, sizeof(trial.service));
 		choose_servers(&trial, s, port, listed, earlier_target(before, port));
-		if (trial.server_count && !ARRAY_ADD(trials->at, trials->count, trial))
+		if (!trial.server_count || trial.is_kept != kept)
+			continue;
+		if (!ARRAY_ADD(trials->at, trials->count, trial))
 			return -ENOMEM;
 	}
 	return 0;

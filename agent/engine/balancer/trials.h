@@ -22,6 +22,7 @@ enum trial_result {
 struct trial {
 	char service[MESH_NAME_MAX];
 	uint16_t published;
+	bool is_kept; /* the port keeps a destination, so a refusal is not the change's fault */
 	enum trial_result result;
 	struct trial_server {
 		struct ip_address address;
@@ -38,8 +39,9 @@ struct trials {
 	size_t count;
 };
 
-/* Adds the ports that need one. before: the service's earlier entry of a mesh file, or NULL. Pure. 0 or -ENOMEM. */
-int trials_choose(struct trials *trials, const struct static_service *service, const json_t *before);
+/* Adds those ports without a check that keep one of their destinations, or else those that have only new ones.
+ * before: the service's earlier entry of a mesh file, or NULL. Pure. 0 or -ENOMEM. */
+int trials_choose(struct trials *trials, const struct static_service *service, const json_t *before, bool kept);
 void trials_start(struct trials *trials);
 /* Brings the results up to date. */
 void trials_look(struct trials *trials, uint64_t since_start_ms);

@@ -5,9 +5,9 @@
 #include "control/store/older_nodes.h"
 
 /* In the order of verdicts.h. */
-enum state { FAILS, PENDING, FAILED, UNKNOWN, UNCHECKED, EMPTY, SERVES };
-static const char *const state_names[] = {VERDICT_FAILS,     VERDICT_PENDING, "failed", "unknown",
-					  VERDICT_UNCHECKED, "empty",         "serves"};
+enum state { FAILS, PENDING, FAILED, BACKUPS, UNKNOWN, UNCHECKED, EMPTY, SERVES };
+static const char *const state_names[] = {VERDICT_FAILS, VERDICT_PENDING,   VERDICT_FAILED, "backups",
+					  "unknown",     VERDICT_UNCHECKED, "empty",        "serves"};
 
 struct verdict {
 	enum state state;
@@ -54,6 +54,8 @@ static struct verdict judge_node(const json_t *was, const json_t *is)
 		return verdict_of(FAILS, "has an address that cannot work: %s", json_text(is, "address_fault"));
 	if (says(is, "pending"))
 		return verdict_of(PENDING, "has no result of its checks yet, so it may not serve");
+	if (json_text(is, "address_fault"))
+		return verdict_of(FAILED, "has an address that cannot work: %s", json_text(is, "address_fault"));
 	if (level_of(is) == 2)
 		return (struct verdict){.state = says(is, "unchecked") ? UNCHECKED : SERVES};
 	if (level_of(is) < level_of(was))
@@ -62,11 +64,13 @@ static struct verdict judge_node(const json_t *was, const json_t *is)
 		return (struct verdict){.state = level_of(is) ? SERVES : EMPTY};
 	if (!was || says(was, "empty"))
 		return verdict_of(FAILS, "%s: %s", lack, why);
-	return verdict_of(FAILED, "%s, as before the change: %s", lack, why);
+	return verdict_of(level_of(is) ? BACKUPS : FAILED, "%s: %s", lack, why);
 }
 
-/* The worst verdict of a director, with the names of all that share its state. */
-static struct verdict judge_nodes(const struct store_view *view, const json_t *before, const json_t *after, const char *service)
+/* The worst verdict of a director, with the names of all that share its state. The directors may not have been asked
+ * before a change that leaves the service alone. */
+static struct verdict judge_nodes(const struct store_view *view, const json_t *before, const json_t *after, const char *service,
+				  bool changes)
 {
 	struct verdict worst = verdict_of(UNKNOWN, "is not verified, because no director tells its verdicts; upgrade the nodes");
 	struct store_iterator nodes;
@@ -75,11 +79,12 @@ static struct verdict judge_nodes(const struct store_view *view, const json_t *b
 
 	store_iterate(view, STORE_NODE, &nodes);
 	while ((node = store_next(&nodes))) {
+		const json_t *was = said_of(before, node, service), *is = said_of(after, node, service);
 		struct verdict own;
 
-		if (!said_of(after, node, service))
+		if (!is)
 			continue;
-		own = judge_node(said_of(before, node, service), said_of(after, node, service));
+		own = judge_node(was || changes ? was : is, is);
 		if (!*names || own.state < worst.state) {
 			worst = own;
 			names[0] = '\0';
@@ -101,7 +106,8 @@ static struct verdict judge_trial(const struct trial *trial)
 	case TRIAL_RUNS:
 		return verdict_of(PENDING, "has no result for port %u yet", trial->published);
 	case TRIAL_REFUSED:
-		return verdict_of(FAILS, "does not serve port %u: its servers refuse this manager's connections, as at %s",
+		return verdict_of(trial->is_kept ? FAILED : FAILS,
+				  "does not serve port %u: its servers refuse this manager's connections, as at %s",
 				  trial->published, first.text);
 	case TRIAL_SILENT:
 		return verdict_of(UNKNOWN,
@@ -115,7 +121,7 @@ static struct verdict judge_trial(const struct trial *trial)
 /* A trial is only for a service that the directors have nothing against. */
 static struct verdict judge_trials(const struct trials *trials, const char *service, struct verdict verdict)
 {
-	if (verdict.state < UNKNOWN)
+	if (verdict.state < BACKUPS)
 		return verdict;
 	for (size_t i = 0; i < trials->count; i++) {
 		const struct verdict own = judge_trial(&trials->at[i]);
@@ -132,11 +138,12 @@ static struct verdict judge_trials(const struct trials *trials, const char *serv
 
 json_t *verdicts_judge(const struct store_view *view, const json_t *before, const json_t *after, const struct change *change)
 {
-	json_t *list = json_array(), *ignored;
+	json_t *list = json_array(), *changes;
 	const char *service;
 
-	json_object_foreach (change->judged, service, ignored) {
-		const struct verdict verdict = judge_trials(&change->trials, service, judge_nodes(view, before, after, service));
+	json_object_foreach (change->judged, service, changes) {
+		const struct verdict of_nodes = judge_nodes(view, before, after, service, json_is_true(changes));
+		const struct verdict verdict = judge_trials(&change->trials, service, of_nodes);
 		json_t *reason = *verdict.reason.message ? json_sprintf("service %s %s", service, verdict.reason.message) : NULL;
 
 		json_array_append_new(

@@ -8,7 +8,8 @@
  *   fails       a director has lost its servers or is left with backups; it is new to the service, and all of them fail;
  *               they refuse the trials at a port; or it has got an address that cannot work
  *   pending     a director or a trial has no result yet
- *   failed      a director has no usable server, and had none before
+ *   failed      one of the first row's faults, which the change has not caused
+ *   backups     a director has only backups, as before
  *   unknown     no server answers the trials at a port, or no director tells
  *   unchecked   the servers have no check, and no trial
  *   empty       it has no server, or all rest, and it did not serve before
@@ -17,6 +18,7 @@
 #include "agent/engine/balancer/change.h"
 
 #define VERDICT_FAILS     "fails"
+#define VERDICT_FAILED    "failed"
 #define VERDICT_PENDING   "pending"
 #define VERDICT_UNCHECKED "unchecked"
 

@@ -320,24 +320,37 @@ static bool relies_on_servers(const struct store_view *view, const char *name)
 }
 
 /* A new service has nothing to lose, so only `verifies` makes the manager connect to its servers. */
-static int choose_judged(struct change *c, const struct mesh *mesh, bool has_new_settings)
+static int choose_trials(struct change *c, const struct mesh *mesh, bool kept)
 {
-	for (size_t i = 0; i < json_array_size(json_object_get(c->file, "services")); i++) {
+	for (size_t i = 0; i < json_array_size(json_object_get(c->file, "services")) && c->trials.count < TRIALS_MAX; i++) {
 		const struct static_service *s = &mesh->services[i];
 		const Fl__Service *old = service_named(c->view, s->name);
 		AUTO_JSON json_t *was = NULL;
 
-		if (!has_new_settings && !json_object_get(c->touched, s->name))
+		if (!json_object_get(c->judged, s->name) || (!old && !c->verifies))
 			continue;
-		if (!relies_on_servers(c->view, s->name))
-			continue;
-		if (json_object_set_new(c->judged, s->name, json_true()))
-			return -ENOMEM;
 		was = old ? servers_entry(old->spec, NULL) : NULL;
-		if ((old || c->verifies) && trials_choose(&c->trials, s, was))
+		if (trials_choose(&c->trials, s, was, kept))
 			return -ENOMEM;
 	}
 	return 0;
+}
+
+/* `verifies` asks whether the whole file serves. The ports that change have the first claim to the trials. */
+static int choose_judged(struct change *c, const struct mesh *mesh, bool has_new_settings)
+{
+	for (size_t i = 0; i < json_array_size(json_object_get(c->file, "services")); i++) {
+		const char *name = mesh->services[i].name;
+		const bool changes = has_new_settings || json_object_get(c->touched, name);
+
+		if (!changes && !c->verifies)
+			continue;
+		if (relies_on_servers(c->view, name) && json_object_set_new(c->judged, name, json_boolean(changes)))
+			return -ENOMEM;
+	}
+	if (choose_trials(c, mesh, false))
+		return -ENOMEM;
+	return c->verifies ? choose_trials(c, mesh, true) : 0;
 }
 
 int change_write(struct change *c)

@@ -18,7 +18,8 @@
 struct bed {
 	struct store *store;
 	struct json_map *json;
-	struct error error; /* of the last change */
+	struct error error;  /* of the last change */
+	char warnings[4096]; /* likewise, as JSON */
 };
 
 static inline void bed_commit(struct bed *bed, const struct transaction *transaction)
@@ -78,6 +79,8 @@ static inline int bed_change(struct bed *bed, change_planner *planner, struct ch
 		bed_commit(bed, request.transaction);
 	}
 	bed->error = request.error;
+	memset(bed->warnings, 0, sizeof(bed->warnings));
+	(void)json_dumpb(request.warnings, bed->warnings, sizeof(bed->warnings) - 1, 0);
 	change_clear(&request);
 	json_decref(request.body);
 	return bed->error.code;

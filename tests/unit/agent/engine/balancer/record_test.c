@@ -97,6 +97,120 @@ static void old_applies_are_out_of_reach(void **state)
 	assert_export(bed, web(10, json_array()));
 }
 
+static json_t *one_server(const char *service, const char *host, int port)
+{
+	return json_pack("{s[{ss s[{si si}] s[{ss so*}]}]}", "services", "name", service, "ports", "published", 8000, "target", 80,
+			 "backends", "address", host, "port", port ? json_integer(port) : NULL);
+}
+
+static void drain(struct bed *bed, const char *service, const char *server)
+{
+	AUTO_JSON json_t *no_rows = json_array();
+	json_t *body = json_pack("{ss}", "state", "drain");
+
+	bed_do(bed, change_override, (struct change){.body = body, .service = service, .server = server, .servers = no_rows});
+}
+
+static void deny(struct bed *bed, const char *service, const char *client)
+{
+	bed_do(bed, change_deny, (struct change){.body = json_pack("{s[s]}", "add", client), .service = service});
+}
+
+static void assert_warning(const struct bed *bed, const char *words)
+{
+	if (!strstr(bed->warnings, words))
+		fail_msg("the warnings are %s", bed->warnings);
+}
+
+static void what_is_not_carried_over_is_named(void **state)
+{
+	struct bed *bed = *state;
+
+	bed_apply(bed, one_server("web", "10.0.0.1", 0), false);
+	bed_apply(bed, one_server("www", "10.0.0.1", 0), true);
+	add(bed, "www", "10.0.0.2");
+	drain(bed, "www", "10.0.0.2");
+	drain(bed, NULL, "10.0.0.1");
+	deny(bed, "www", "192.0.2.1");
+	deny(bed, NULL, "192.0.2.2");
+	bed_do(bed, change_undo_last, (struct change){0});
+	assert_warning(bed, "`server add www 10.0.0.2` is not carried over");
+	assert_warning(bed, "`drain www 10.0.0.2` is not carried over");
+	assert_warning(bed, "`deny www 192.0.2.1` is not carried over");
+	assert_warning(bed, "removes service www, which change 2 has created; to bring it back: fairlead rollback 7");
+	assert_null(strstr(bed->warnings, "10.0.0.1"));
+	assert_null(strstr(bed->warnings, "192.0.2.2"));
+
+	bed_apply(bed, one_server("web", "10.0.0.1", 81), false);
+	drain(bed, "web", "10.0.0.1:81");
+	bed_do(bed, change_remove_server, (struct change){.service = "web", .server = "10.0.0.1:81"});
+	bed_do(bed, change_undo_last, (struct change){0});
+	assert_warning(bed, "`server rm web 10.0.0.1:81` is not carried over");
+}
+
+static void drain_holds_for_a_name_that_returns(void **state)
+{
+	struct bed *bed = *state;
+
+	bed_apply(bed, one_server("web", "web.example", 8080), false);
+	bed_apply(bed, one_server("web", "10.0.0.1", 81), false);
+	drain(bed, "web", "10.0.0.1");
+	bed_do(bed, change_undo_last, (struct change){0});
+	assert_non_null(strstr(service_named(store_now(bed->store), "web")->server_overrides, "web 10.0.0.1 8080 state - drain\n"));
+}
+
+static void rollback_after_a_failed_verify_changes_nothing(void **state)
+{
+	struct bed *bed = *state;
+
+	for (int target = 79; target <= 81; target++)
+		bed_apply(bed, web(target, json_array()), false);
+	bed_do(bed, change_take_back, (struct change){.target = 3});
+	deny(bed, NULL, "192.0.2.1");
+	assert_int_equal(bed_change(bed, change_undo_last, (struct change){0}), -EALREADY);
+	assert_string_equal(bed->error.message, "change 3 is already undone; to go further back: fairlead rollback 1");
+	bed_apply(bed, web(82, json_array()), false);
+	bed_do(bed, change_undo_last, (struct change){0});
+}
+
+static void later_change_is_named(void **state)
+{
+	struct bed *bed = *state;
+	struct error error;
+
+	bed_apply(bed, web(80, NULL), false);
+	bed_apply(bed, web(81, NULL), false);
+	add(bed, "web", "10.0.0.1");
+	assert_int_equal(change_check_in_force(&(struct change){.view = store_now(bed->store)}, 2, &error), 0);
+	bed_do(bed, change_undo_last, (struct change){0});
+	assert_int_equal(change_check_in_force(&(struct change){.view = store_now(bed->store)}, 2, &error), -EBUSY);
+	assert_non_null(strstr(error.message, "change 4 (rollback of 2, by tester)"));
+}
+
+static void intents_are_bounded(void **state)
+{
+	struct bed *bed = *state;
+	struct history history;
+	size_t bytes = 0;
+
+	bed_apply(bed, web(80, NULL), false);
+	for (int round = 0; round < 4; round++) {
+		AUTO_JSON json_t *clients = json_array();
+
+		for (int i = 0; i < 3000; i++)
+			json_array_append_new(clients, json_sprintf("10.%d.%d.%d", round, i / 100, i % 100 * 2));
+		bed_do(bed, change_deny, (struct change){.body = json_pack("{sO}", "add", clients)});
+		bed_do(bed, change_deny, (struct change){.body = json_pack("{sO}", "remove", clients)});
+	}
+	history = history_of(store_now(bed->store));
+	for (size_t i = 0; i < history.intent_count; i++) {
+		assert_non_null(strstr(history.intents[i], "=false"));
+		bytes += strlen(history.intents[i]);
+	}
+	assert_in_range(bytes, HISTORY_INTENTS_BYTES_MAX - 100, HISTORY_INTENTS_BYTES_MAX);
+	assert_string_equal(history.intents[history.intent_count - 1], "9 deny * 10.3.29.198=false");
+}
+
 static void reader_sees_no_secret(void **state)
 {
 	static const char *const checks[] = {
@@ -219,6 +333,11 @@ int main(void)
 	    TEST(callers_words_keep_printable_utf8),
 	    TEST(order_of_servers_returns),
 	    TEST(old_applies_are_out_of_reach),
+	    TEST(what_is_not_carried_over_is_named),
+	    TEST(drain_holds_for_a_name_that_returns),
+	    TEST(rollback_after_a_failed_verify_changes_nothing),
+	    TEST(later_change_is_named),
+	    TEST(intents_are_bounded),
 	    TEST(reader_sees_no_secret),
 	    TEST(marks_are_bounded),
 	    TEST(size_is_bounded_at_ten_thousand_servers),

@@ -1,13 +1,15 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
  * A seeded history against a model. The model keeps the whole configuration after each change, and rolls back by taking one of
- * those and repeating the later registrations, drains and weights on it. The product keeps neither.
+ * those and repeating the later commands on it, as they were typed. The product keeps no configuration.
  */
 #include <time.h>
 
+#include "control/base/host_port.h"
 #include "tests/unit/agent/engine/balancer/bed.h"
 
-enum { SERVICES = 3, SERVERS = 4, STEPS = 3000, REACH = 30 };
+/* A host is a server without a port, with OWN_PORT, or both. */
+enum { SERVICES = 3, HOSTS = 3, SERVERS = 2 * HOSTS, OWN_PORT = 90, CLIENTS = 2, ALL = -1, STEPS = 3000, REACH = 30 };
 
 struct server {
 	bool exists, file_drains, drains;
@@ -16,8 +18,9 @@ struct server {
 
 struct service {
 	bool exists;
-	int target, rate; /* the latter 0: none */
-	struct server servers[SERVERS];
+	int target, rate;               /* the latter 0: none */
+	struct server servers[SERVERS]; /* those from HOSTS on have OWN_PORT */
+	bool denies[CLIENTS];
 };
 
 struct configuration {
@@ -25,21 +28,24 @@ struct configuration {
 	struct service services[SERVICES];
 };
 
-enum verb { ADD, REMOVE, DRAIN, WEIGH, VERBS };
+enum verb { ADD, REMOVE, DRAIN, WEIGH, DENY, VERBS };
 
 /* What a rollback leaves alone. */
 struct decision {
 	enum verb verb;
 	uint64_t number; /* the history's last one afterwards */
-	int service, server;
-	struct server result;
+	int service;     /* or ALL */
+	int host, port;  /* the latter 0: any */
+	int client, value;
+	struct server result;  /* of ADD */
+	int targets[SERVICES]; /* at that time, of each service that had the host without a port */
 };
 
 static struct model {
 	struct bed *bed;
 	unsigned int random;
 	struct configuration now, after[STEPS + 1];
-	struct decision decisions[STEPS * SERVICES];
+	struct decision decisions[STEPS];
 	size_t decision_count;
 	uint64_t in_force[STEPS]; /* the applies and returns that nobody has undone */
 	size_t in_force_count;
@@ -47,7 +53,8 @@ static struct model {
 } m;
 
 static const char *const names[SERVICES] = {"a", "b", "c"};
-static const char *const addresses[SERVERS] = {"10.0.0.1", "10.0.0.2", "10.0.0.3", "fd00::4"};
+static const char *const addresses[HOSTS] = {"10.0.0.1", "10.0.0.2", "fd00::3"};
+static const char *const clients[CLIENTS] = {"192.0.2.1", "198.51.100.0/24"};
 
 static int draw(int count)
 {
@@ -63,8 +70,10 @@ static json_t *entry_of(int index, const struct service *s, bool lists_servers)
 	for (int i = 0; i < SERVERS; i++)
 		if (s->servers[i].exists)
 			json_array_append_new(json_object_get(entry, "backends"),
-					      json_pack("{ss si ss}", "address", addresses[i], "weight", s->servers[i].file_weight,
-							"state", s->servers[i].file_drains ? "drain" : "active"));
+					      json_pack("{ss so* si ss}", "address", addresses[i % HOSTS], "port",
+							i < HOSTS ? NULL : json_integer(OWN_PORT), "weight",
+							s->servers[i].file_weight, "state",
+							s->servers[i].file_drains ? "drain" : "active"));
 	return entry;
 }
 
@@ -80,7 +89,22 @@ static void set_server(struct server *b, int weight, bool drains)
 	b->file_drains = drains;
 }
 
-static json_t *edit_service(int index)
+static void change_ports(struct service *s)
+{
+	for (int i = 0; i < HOSTS; i++) {
+		const struct server plain = s->servers[i], own = s->servers[HOSTS + i];
+
+		s->servers[i] = s->servers[HOSTS + i] = (struct server){0};
+		if (own.exists && plain.exists)
+			s->servers[i] = plain;
+		else if (own.exists)
+			set_server(&s->servers[i], own.file_weight, own.file_drains);
+		else if (plain.exists)
+			set_server(&s->servers[HOSTS + i], plain.file_weight, plain.file_drains);
+	}
+}
+
+static json_t *edit_service(int index, bool prunes)
 {
 	struct service *s = &m.now.services[index];
 	const bool lists_servers = draw(4);
@@ -92,11 +116,13 @@ static json_t *edit_service(int index)
 	for (int i = 0; lists_servers && i < SERVERS; i++) {
 		const int choice = draw(5);
 
-		if (choice == 0)
+		if (choice == 0 || (choice == 1 && i >= HOSTS))
 			s->servers[i] = (struct server){0};
 		else if (choice <= 2)
 			set_server(&s->servers[i], 1 + draw(2), !draw(4));
 	}
+	if (prunes)
+		memset(s->denies, 0, sizeof(s->denies));
 	return entry_of(index, s, lists_servers);
 }
 
@@ -119,7 +145,7 @@ static void apply(void)
 	}
 	for (int i = 0; i < SERVICES; i++) {
 		if (draw(3))
-			json_array_append_new(json_object_get(file, "services"), edit_service(i));
+			json_array_append_new(json_object_get(file, "services"), edit_service(i, prunes));
 		else if (prunes)
 			m.now.services[i] = (struct service){0};
 	}
@@ -127,60 +153,147 @@ static void apply(void)
 	note_in_force();
 }
 
-static void decide(void)
+/* The same hosts come under another name, or at other ports. */
+static void move(void)
 {
-	const int service = draw(SERVICES), server = draw(SERVERS), weight = 1 + draw(3);
-	const enum verb verb = (enum verb)draw(VERBS);
-	const bool is_everywhere = verb != ADD && !draw(4), drains = draw(2);
-	change_planner *const planners[] = {change_put_server, change_remove_server, change_override, change_override};
-	json_t *body =
-	    verb == DRAIN ? json_pack("{ss}", "state", drains ? "drain" : "active") : json_pack("{si}", "weight", weight);
-	AUTO_JSON json_t *no_rows = json_array();
-	const int err = bed_change(
-	    m.bed, planners[verb],
-	    (struct change){
-		.body = body, .service = is_everywhere ? NULL : names[service], .server = addresses[server], .servers = no_rows});
-	bool is_found = false;
+	const int from = draw(SERVICES), to = draw(SERVICES);
+	struct service *s = &m.now.services[to];
+	json_t *file = json_pack("{s[]}", "services");
 
-	for (int i = 0; i < SERVICES; i++) {
-		struct server *b = &m.now.services[i].servers[server];
-
-		if ((i != service && !is_everywhere) || !m.now.services[i].exists || (verb != ADD && !b->exists))
-			continue;
-		is_found = true;
-		if (verb == ADD)
-			set_server(b, weight, false);
-		else if (verb == REMOVE)
-			*b = (struct server){0};
-		else if (verb == DRAIN)
-			b->drains = drains;
-		else
-			b->weight = weight;
-		m.decisions[m.decision_count++] = (struct decision){verb, bed_head(m.bed)->last, i, server, *b};
+	if (m.now.services[from].exists && !s->exists) {
+		*s = m.now.services[from];
+		m.now.services[from] = (struct service){0};
+		for (struct server *b = s->servers; b < s->servers + SERVERS; b++)
+			*b = (struct server){b->exists, b->file_drains, b->file_drains, b->file_weight, b->file_weight};
+	} else {
+		change_ports(s);
 	}
-	assert_int_equal(err, is_found ? 0 : -ENOENT);
+	m.now.sync_port = 0;
+	for (int i = 0; i < SERVICES; i++) {
+		memset(m.now.services[i].denies, 0, sizeof(s->denies));
+		if (m.now.services[i].exists)
+			json_array_append_new(json_object_get(file, "services"), entry_of(i, &m.now.services[i], true));
+	}
+	bed_apply(m.bed, file, true);
+	note_in_force();
 }
 
-static void repeat_decisions(uint64_t since)
+static int added_server(const struct decision *d)
 {
-	for (const struct decision *d = m.decisions; d < m.decisions + m.decision_count; d++) {
-		struct server *b = &m.now.services[d->service].servers[d->server];
+	return d->port ? HOSTS + d->host : d->host;
+}
 
-		if (d->number <= since || !m.now.services[d->service].exists)
+/* Returns how many servers it means. */
+static int set_servers(const struct decision *d, struct service *s, int earlier_target)
+{
+	int count = 0;
+
+	for (int i = d->host; i < SERVERS; i += HOSTS) {
+		struct server *b = &s->servers[i];
+		const int port = i < HOSTS ? s->target : OWN_PORT;
+		const bool was_meant = i < HOSTS && d->port == earlier_target;
+
+		if (!b->exists || (d->port && d->port != port && !was_meant))
 			continue;
-		if (d->verb == ADD || d->verb == REMOVE)
-			*b = d->result;
-		else if (d->verb == DRAIN && b->exists)
-			b->drains = d->result.drains;
-		else if (b->exists)
-			b->weight = d->result.weight;
+		count++;
+		if (d->verb == REMOVE)
+			*b = (struct server){0};
+		else if (d->verb == DRAIN)
+			b->drains = d->value;
+		else
+			b->weight = d->value;
 	}
+	return count;
+}
+
+/* Returns how many things it has found to set. */
+static int carry_out(const struct decision *d, struct configuration *to)
+{
+	int count = 0;
+
+	for (int i = 0; i < SERVICES; i++) {
+		struct service *s = &to->services[i];
+
+		if (!s->exists || (d->service != ALL && d->service != i))
+			continue;
+		if (d->verb == ADD) {
+			s->servers[added_server(d)] = d->result;
+			count++;
+		} else if (d->verb == DENY) {
+			count += d->value || s->denies[d->client];
+			s->denies[d->client] = d->value;
+		} else {
+			count += set_servers(d, s, d->targets[i]);
+		}
+	}
+	return count;
+}
+
+static struct decision draw_decision(void)
+{
+	struct decision d = {
+	    .verb = (enum verb)draw(VERBS), .service = draw(SERVICES), .host = draw(HOSTS), .client = draw(CLIENTS)};
+
+	d.value = d.verb == ADD || d.verb == WEIGH ? 1 + draw(3) : draw(2);
+	if (!draw(3))
+		d.port = d.verb == ADD || draw(2) ? OWN_PORT : 80 + draw(3);
+	for (int i = 0; i < SERVICES; i++)
+		if (m.now.services[i].servers[d.host].exists)
+			d.targets[i] = m.now.services[i].target;
+	if (d.verb == ADD) {
+		d.result = m.now.services[d.service].servers[added_server(&d)];
+		set_server(&d.result, d.value, false);
+	} else if (!draw(3)) {
+		d.service = ALL;
+	}
+	return d;
+}
+
+static json_t *body_of(const struct decision *d)
+{
+	if (d->verb == DENY)
+		return json_pack("{s[s]}", d->value ? "add" : "remove", clients[d->client]);
+	if (d->verb == DRAIN)
+		return json_pack("{ss}", "state", d->value ? "drain" : "active");
+	return json_pack("{si}", "weight", d->value);
+}
+
+static void decide(void)
+{
+	change_planner *const planners[] = {change_put_server, change_remove_server, change_override, change_override, change_deny};
+	struct decision d = draw_decision();
+	struct configuration next = m.now;
+	const int count = carry_out(&d, &next);
+	AUTO_JSON json_t *no_rows = json_array();
+	struct host_port at = {.port = (uint16_t)d.port};
+	struct host_port_text server;
+	int err;
+
+	snprintf(at.host, sizeof(at.host), "%s", addresses[d.host]);
+	server = host_port_text(&at);
+	err = bed_change(m.bed, planners[d.verb],
+			 (struct change){.body = body_of(&d),
+					 .service = d.service == ALL ? NULL : names[d.service],
+					 .server = server.text,
+					 .servers = no_rows});
+	if (d.service != ALL && count > 1) {
+		assert_int_equal(err, -EINVAL);
+		return;
+	}
+	assert_int_equal(err, count ? 0 : -ENOENT);
+	if (err)
+		return;
+	m.now = next;
+	d.number = bed_head(m.bed)->last;
+	m.decisions[m.decision_count++] = d;
 }
 
 static void return_to(uint64_t number)
 {
 	m.now = m.after[number];
-	repeat_decisions(number);
+	for (const struct decision *d = m.decisions; d < m.decisions + m.decision_count; d++)
+		if (d->number > number)
+			carry_out(d, &m.now);
 }
 
 static void roll_back(void)
@@ -209,13 +322,37 @@ static const json_t *find(const json_t *list, const char *key, const char *value
 	return NULL;
 }
 
+static const json_t *find_server(const json_t *list, int server)
+{
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *backend = json_array_get(list, i);
+		const bool has_port = json_object_get(backend, "port");
+
+		if (!strcmp(json_text(backend, "address"), addresses[server % HOSTS]) && has_port == (server >= HOSTS))
+			return backend;
+	}
+	return NULL;
+}
+
+static bool is_denied(const json_t *entry, int client)
+{
+	const json_t *list = json_object_get(entry, "deny");
+
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (!strcmp(json_string_value(json_array_get(list, i)), clients[client]))
+			return true;
+	return false;
+}
+
 static void compare_service(const json_t *entry, const struct service *s, bool in_force)
 {
 	assert_int_equal(entry != NULL, s->exists);
 	assert_int_equal(json_number_or(json_array_get(json_object_get(entry, "ports"), 0), "target", 0), s->target);
 	assert_int_equal(json_number_or(entry, "rate", 0), s->rate);
+	for (int i = 0; i < CLIENTS; i++)
+		assert_int_equal(is_denied(entry, i), s->denies[i]);
 	for (int i = 0; i < SERVERS; i++) {
-		const json_t *backend = find(json_object_get(entry, "backends"), "address", addresses[i]);
+		const json_t *backend = find_server(json_object_get(entry, "backends"), i);
 		const struct server *b = &s->servers[i];
 
 		assert_int_equal(backend != NULL, b->exists);
@@ -238,7 +375,7 @@ static void compare(bool in_force)
 
 static void random_history_agrees_with_the_model(void **state)
 {
-	static void (*const steps[])(void) = {apply, apply, apply, decide, decide, decide, decide, decide, roll_back, undo, undo};
+	static void (*const steps[])(void) = {apply, apply, move, decide, decide, decide, decide, decide, roll_back, undo, undo};
 	const char *seed = getenv("FL_SEED");
 
 	m.bed = *state;
