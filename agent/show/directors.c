@@ -39,6 +39,17 @@ static bool has_verdict(const json_t *row)
 	return false;
 }
 
+static bool awaits_check(const json_t *row)
+{
+	const json_t *director;
+	size_t i;
+
+	json_array_foreach (json_object_get(row, "directors"), i, director)
+		if (!strcmp(json_text(director, "reason") ?: "", "not checked yet"))
+			return true;
+	return false;
+}
+
 const char *directors_status(const json_t *row)
 {
 	const char *state = json_text(row, "state") ?: "", *reason = directors_common_reason(row);
@@ -51,6 +62,8 @@ const char *directors_status(const json_t *row)
 		return state;
 	if (!has_verdict(row))
 		return "unknown";
+	if (awaits_check(row))
+		return "starting";
 	return is_one_of(reason, "ejected", "no-route") ? reason : "failed";
 }
 

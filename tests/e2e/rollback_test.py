@@ -131,6 +131,7 @@ class RollbackTest(Changes, unittest.TestCase):
         with concurrent.futures.ThreadPoolExecutor() as pool:
             verifying = pool.submit(self.apply, [good | {"backends": [self.one.backend(port=CLOSED), self.one.backend(backup=True)]}], "--verify", refused=True)
             wait_for(lambda: "not checked yet" in self.node.fairlead("server", "ls"), WAIT_S, "the new check runs")
+            self.assertRegex(self.node.fairlead("server", "ls"), f":{CLOSED} +starting ")
             self.lab.host(2).fairlead("rollback")
             self.assertIn(f"not verified, because change {number + 2} (rollback of {number + 1}, by root", verifying.result())
 
