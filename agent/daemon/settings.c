@@ -72,6 +72,7 @@ static const struct setting table[] = {
      AT(insecure_registries), 0, LIST, false},
     {"registry-ca", "FILE", "CA certificates for verifying registries", AT(registry_ca), 0, TEXT, false},
     {"no-containers", NULL, "only balance: run no tasks, and need no crun, images or nftables", AT(no_containers), 0, FLAG, false},
+    {"no-probes", NULL, "do not probe the ways to the servers; health checks and doctor still do", AT(no_probes), 0, FLAG, false},
     {"check-commands", "DIR", "directory of the programs that health checks of servers may run (default: none)", AT(check_commands),
      0, TEXT, false},
     {"crun", "PROGRAM", "OCI runtime (default: crun)", AT(crun), 0, TEXT, false},

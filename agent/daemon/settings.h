@@ -40,7 +40,7 @@ struct settings {
 	const char *generic_resources[SETTINGS_LIST_MAX + 1];
 	const char *insecure_registries[SETTINGS_LIST_MAX + 1];
 	const char *registry_ca, *crun, *cgroup_parent;
-	bool no_containers;
+	bool no_containers, no_probes;
 	const char *check_commands; /* directory; NULL: no check runs a program */
 	enum log_level log_level;
 	const char *file;

@@ -13,6 +13,7 @@ struct director_setup {
 	const char *pin_dir, *run_dir;
 	const char *state_dir;      /* for the servers of names and the overrides of `--local`, which outlive a boot */
 	const char *check_commands; /* the directory of the programs that checks may run; NULL: none */
+	bool no_probes;             /* as in supervisor_options */
 	void (*log)(void *context, const char *line);
 	void (*answer)(void *context, const Fl__Survey *answer);
 	void (*list_ports)(void *context, struct kept_ports *kept); /* adds the daemon's; may be NULL */

@@ -128,6 +128,7 @@ static int open_agent(struct fairlead *lb, struct error *error)
 	if (lb->file) {
 		options.mode = SUPERVISOR_STATIC;
 		options.state_dir = lb->state_dir;
+		options.no_probes = lb->no_probes;
 		options.overrides_dir = options.run_dir;
 	}
 	if (supervisor_open(&options, &agent->supervisor, error))

@@ -14,7 +14,7 @@ struct static_options {
 	const struct dataplane_ops *ops;
 	enum dp_uplink_mode uplink_mode;
 	char *dpdk_arguments[DPDK_ARGUMENTS_MAX + 1];
-	bool check, await_network;
+	bool check, await_network, no_probes;
 };
 
 /* Returns the exit status. It opens the metrics by the binder, whose retries its loop runs. */

@@ -103,6 +103,7 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 	    {"state-dir", required_argument, NULL, 'S'},
 	    {"check", no_argument, NULL, 'c'},
 	    {"await-network", no_argument, NULL, 'w'},
+	    {"no-probes", no_argument, NULL, 'N'},
 	    {"socket-cgroup", required_argument, NULL, 'g'},
 	    {"dataplane", required_argument, NULL, 'd'},
 	    {"dpdk", required_argument, NULL, 'k'},
@@ -176,6 +177,9 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 			break;
 		case 'w':
 			d.await_network = true;
+			break;
+		case 'N':
+			d.no_probes = true;
 			break;
 		case 'd':
 			d.ops = dataplane_named(optarg);

@@ -23,6 +23,7 @@
 	"      --metrics-addr HOST:PORT  listen address of /metrics for Prometheus (default: off)\n"     \
 	"      --page-addr HOST:PORT  listen address of the live page (default: off)\n"                  \
 	"      --page-token-file FILE  file with the access token of the live page\n"                    \
+	"      --no-probes       do not probe the ways to the servers; checks and doctor still do\n"     \
 	"      --check           validate the file and exit\n"                                           \
 	"      --await-network   start although routes or addresses that the file needs are missing\n"   \
 	"      --pin-dir DIR     directory of the pinned BPF objects (default: " DP_PIN_DIR ")\n"        \

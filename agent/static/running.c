@@ -77,8 +77,11 @@ static int open_library(struct running *r, const struct mesh *mesh, struct error
 						 .max_flows = mesh->flows_max,
 						 .max_slots = mesh->slots_max,
 						 .max_backends = mesh->backends_max};
-	const struct library_daemon daemon = {
-	    .ops = o->ops, .dpdk_arguments = o->dpdk_arguments, .file = r->file_name.text, .state_dir = o->state_dir};
+	const struct library_daemon daemon = {.ops = o->ops,
+					      .dpdk_arguments = o->dpdk_arguments,
+					      .file = r->file_name.text,
+					      .state_dir = o->state_dir,
+					      .no_probes = o->no_probes};
 
 	if (running_mesh(r))
 		return 0;

@@ -214,7 +214,7 @@ void review_work(struct supervisor *s)
 		return;
 	if (review->lacks_itinerary)
 		review_follow(s);
-	if (!review->watch && mesh_has_servers(s->mesh))
+	if (!review->watch && !s->options.no_probes && mesh_has_servers(s->mesh))
 		start_watch(s);
 	supervisor_review(s);
 }

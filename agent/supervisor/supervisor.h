@@ -34,6 +34,7 @@ struct supervisor_options {
 	const char *overrides_dir;    /* NULL: there are no commands */
 	const struct overrides *told; /* the cluster's, which apply first; may be NULL */
 	const char *check_commands;   /* in a cluster, as in targets_check_commands */
+	bool no_probes;               /* the ways to the servers are not watched */
 	void (*log)(void *context, const char *line);
 	void *context;
 };

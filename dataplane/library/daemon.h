@@ -14,6 +14,7 @@ struct library_daemon {
 	int (*open_in_process)(struct fairlead *lb, const struct fairlead_options *options,
 			       struct error *error); /* not for a daemon */
 	const char *state_dir;                       /* may be NULL */
+	bool no_probes;                              /* as in supervisor_options */
 };
 
 /* As fairlead_open, but the driver tests itself and logs to stderr, and the caller holds the lock (run_file_lock). */

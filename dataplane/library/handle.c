@@ -160,6 +160,7 @@ static int open_on_machine(struct fairlead *lb, const struct fairlead_options *o
 	lb->view_ops = &library_view_pinned;
 	lb->file = daemon->file;
 	lb->state_dir = daemon->state_dir;
+	lb->no_probes = daemon->no_probes;
 	lb->committed->file_name = daemon->file;
 	if (daemon->file)
 		lb->committed->naming = MESH_BY_INDEX;

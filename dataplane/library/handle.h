@@ -44,6 +44,7 @@ struct fairlead {
 	struct dp_log log;
 	const char *file; /* as library_daemon.file; NULL: the caller is not fairleadd */
 	const char *state_dir;
+	bool no_probes;
 	bool await_network;
 	bool has_key; /* for a mesh without one */
 	uint8_t key[FAIRLEAD_KEY_SIZE];

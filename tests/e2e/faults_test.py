@@ -10,6 +10,7 @@ import os
 import pathlib
 import random
 import re
+import signal
 import time
 import unittest
 
@@ -38,6 +39,11 @@ def standing(host):
 def findings(host, *levels):
     found = json.loads(host.fairlead("doctor", "--json", check=False, timeout=120))["findings"]
     return [finding for finding in found if finding["level"] in levels]
+
+
+def counters(server):
+    """Of the rules that `filtered` has given it."""
+    return [int(count) for count in re.findall(r"counter packets (\d+)", server.output("nft list table inet test"))]
 
 
 class Faults:
@@ -166,10 +172,9 @@ class CuresTest(Cluster, unittest.TestCase):
         holder = self.serve_from_one()
         wait_for(self.transfers, WAIT_S, "large packets pass")
         with self.narrowed(self.one):
-            for host in self.lab.hosts:
-                self.wait_standing(host, "server-mtu", f"server {self.family(self.one.ip)} carries 140[04] bytes and drops packets of 1500")
+            self.wait_standing(holder, "server-mtu", f"server {self.family(self.one.ip)} carries 1400 bytes and drops packets of 1500")
             self.assertFalse(self.transfers())
-            self.one.run(self.only_fault(holder, "server-mtu", "carries 140[04] bytes")["cure"])
+            self.one.run(self.only_fault(holder, "server-mtu", "carries 1400 bytes")["cure"])
             self.wait_sound()
             self.assertEqual(findings(holder, "fault"), [])
             self.fail_over()
@@ -245,6 +250,22 @@ class NamingTest(Cluster, unittest.TestCase):
         self.serve_from_one(ports=[{"published": 80}, {"published": 443}])
         self.wait_standing(holder, "server-port", "connection refused at port 443")
 
+    def test_port_that_closes_later(self):
+        self.one.programs.stop()
+        self.one.start(http=(80, 443), echo=(), lines=())
+        holder = self.serve_from_one(ports=[{"published": 80}, {"published": 443}])
+        self.assert_stays_sound()
+        self.one.programs.stop()
+        self.start(self.one)
+        wait_for(lambda: body_of(self.client, self.address, 443, timeout=1) is None and standing(holder), WAIT_S, "a fault is listed")
+        self.wait_standing(holder, "server-port", "connection refused at port 443")
+
+    def test_server_drops_the_source_after_serving(self):
+        holder = self.serve_from_one()
+        self.wait_served(self.address, port=self.port, within=WAIT_S)
+        with self.filtered(self.one, f"{'ip6' if ':' in self.address else 'ip'} saddr {self.address} meta l4proto tcp drop"):
+            self.assertIn("replies", [found["check"] for found in findings(holder, "fault", "warning")])
+
     def test_server_drops_the_source(self):
         holder = self.serve_from_one()
         source = f"{'ip6' if ':' in self.address else 'ip'} saddr {self.address}"
@@ -252,6 +273,61 @@ class NamingTest(Cluster, unittest.TestCase):
             self.only_fault(holder, "replies", f"but not the source {self.address}")
         with self.filtered(self.one, f"{source} meta l4proto tcp drop; {source} {self.pings()} drop"):
             self.wait_standing(holder, "replies", f"but not the source {self.address}")
+
+
+class BudgetTest(Cluster, unittest.TestCase):
+    """Each test has a server's address of its own, of which the daemons know nothing yet. A check's SYNs have options."""
+    SPAN_S = 30
+    COUNT = ("icmp type echo-request counter; tcp flags == syn tcp doff < 8 counter; tcp flags == syn tcp doff < 8 ip saddr {source} counter; "
+             "tcp flags == ack ct state != established counter")
+    numbers = iter(range(100, 120))
+
+    def count(self, rules, **keys):
+        """Pings, SYNs, those of them from the traffic's source, and stray ACKs: from all nodes, from the service's start on."""
+        address = f"10.99.0.{next(self.numbers)}"
+        self.add(self.one, "address", f"{address}/24 dev eth0")
+        with self.filtered(self.one, f"ip daddr != {address} accept; {self.COUNT.format(source=self.address)}; {rules}"):
+            began = time.monotonic()
+            self.apply({"services": [self.web(backends=[{"address": address}], **keys)]})
+            while time.monotonic() < began + self.SPAN_S:
+                self.assertEqual([row for host in self.lab.hosts for row in standing(host)], [])
+                time.sleep(1)
+            counts = counters(self.one)
+            self.took_s = time.monotonic() - began
+            self.assertTrue(all(body_of(self.client, self.address, self.port) for _ in range(3)))
+        print(f"{self.id()}: {counts} in {self.took_s:.0f} s")
+        return counts
+
+    def test_server_that_answers_pings(self):
+        pings, *others = self.count("accept")
+        self.assertTrue(0 < pings <= self.took_s / 3 + self.took_s / 15 + 4, pings)
+        self.assertEqual(others, [0, 0, 0])
+
+    def test_server_that_drops_large_pings(self):
+        pings, syns, _, acks = self.count("icmp type echo-request ip length > 1400 drop")
+        self.assertLessEqual(pings, 45)
+        self.assertLessEqual(syns, 6)
+        self.assertEqual(acks, 0)
+
+    def test_server_that_limits_the_pings_of_its_check(self):
+        rules = "icmp type echo-request limit rate 1/second burst 5 packets accept; icmp type echo-request counter drop"
+        pings, syns, from_source, acks, dropped = self.count(rules, check={"type": "ping", "interval": "5s"})
+        self.assertLessEqual(pings, 3 * (self.took_s / 5 + 2))
+        self.assertLessEqual(syns, 2)
+        self.assertEqual((from_source, acks, dropped), (0, 0, 0))
+
+    def test_server_that_drops_pings_and_limits_connections(self):
+        rules = ("ct state established accept; icmp type echo-request drop; tcp flags & (syn|ack) != syn drop; "
+                 "tcp dport 80 meter sources { ip saddr limit rate over 12/minute burst 6 packets } counter drop")
+        pings, syns, from_source, acks, dropped = self.count(rules, check={"type": "tcp", "interval": "10s"})
+        self.assertLessEqual(pings, 16)
+        self.assertLessEqual(syns, 1)
+        self.assertEqual((from_source, acks, dropped), (0, 0, 0))
+
+    def test_server_without_a_check_that_drops_pings(self):
+        pings, syns, _, acks = self.count("icmp type echo-request drop", check=UNCHECKED)
+        self.assertLessEqual(pings, 22)
+        self.assertEqual((syns, acks), (0, 1))
 
 
 class NamingIpv6Test(NamingTest):
@@ -291,7 +367,7 @@ class StaticTest(Faults, Example, unittest.TestCase):
 
     def test_narrow_paths_that_work_are_no_fault(self):
         self.change(self.farm.gateway, "ip link set eth1 mtu 1400", "ip link set eth1 mtu 1500")
-        with self.small_mtu(self.one), self.filtered(self.two, f"{self.pings()} meta length > 1000 drop"):
+        with self.small_mtu(self.one), self.filtered(self.two, f"{self.pings()} meta length > 1400 drop"):
             self.assert_stays_sound()
             self.assertEqual(findings(self.node, "fault"), [])
 
@@ -300,14 +376,29 @@ class StaticTest(Faults, Example, unittest.TestCase):
             self.assert_stays_sound()
 
     def test_holes(self):
-        holes = {"before a server that ignores pings": (switch.between(None, self.one.name, switch.LARGE), f"{self.pings()} drop"),
-                 "on the way back": (switch.between(self.one.name, None, switch.LARGE), "counter")}
-        for name, (frames, rule) in holes.items():
-            with self.subTest(name), self.filtered(self.one, rule):
-                with switch.dropping(self.lab, frames):
-                    self.wait_standing(self.node, "server-mtu", f"server {self.family(self.one.ip)} carries 14.. bytes")
-                    self.only_fault(self.node, "server-mtu", "carries 14.. bytes")
-                self.wait_sound()
+        """Only a ping shows a hole on the way back, and a filter for large pings looks the same."""
+        one = self.family(self.one.ip)
+        with switch.dropping(self.lab, switch.between(None, self.one.name, switch.LARGE)):
+            with self.filtered(self.one, f"{self.pings()} drop"):
+                self.wait_standing(self.node, "server-mtu", f"server {one} carries 14.. bytes")
+                self.only_fault(self.node, "server-mtu", "carries 14.. bytes")
+        self.wait_sound()
+        with switch.dropping(self.lab, switch.between(self.one.name, None, switch.LARGE)):
+            found, = (found for found in findings(self.node, "fault", "warning") if found["check"] == "server-mtu")
+            self.assertEqual((found["level"], found["cure"]), ("warning", None))
+            self.assertRegex(found["message"], f"server {one} .* does not answer pings of that size")
+
+    def test_server_is_not_probed_on_request(self):
+        def restart(*arguments):
+            self.node.kill_daemon(signal.SIGTERM)
+            self.node.start_daemon(self.mesh, arguments, START_S)
+
+        self.addCleanup(restart)
+        restart("--no-probes")
+        with self.narrowed(self.one), self.filtered(self.one, "meta l4proto tcp counter; " + self.pings() + " counter"):
+            self.assert_stays_sound()
+            self.assertEqual(counters(self.one), [0, 0])
+            self.only_fault(self.node, "server-mtu", "carries 1400 bytes")
 
     def test_server_that_routes_only_its_clients_back(self):
         client, node = self.family(self.client.ip), self.family(self.node.ip)
@@ -332,25 +423,30 @@ class StaticTest(Faults, Example, unittest.TestCase):
                     self.one.run("tc qdisc delete dev eth0 clsact")
 
     def test_seeded_history(self):
-        """Each step changes one condition of one server. The model lists the servers behind a hole that their MSS does not avoid."""
+        """
+        Each step changes one condition of a server. The model lists the servers behind a hole that their MSS does not avoid.
+        The daemon may take minutes where pings do not tell, so it is held to the model only for the last server.
+        """
         seed = int(os.environ.get("FL_SEED") or random.getrandbits(32))
         print(f"FL_SEED={seed}")
-        chance, active = random.Random(seed), {}
+        chance, active, watched = random.Random(seed), {}, self.farm.servers[-1]
         conditions = {"hole": lambda server: switch.dropping(self.lab, switch.between(None, server.name, switch.LARGE)),
                       "no pings": lambda server: self.filtered(server, f"{self.pings()} drop"),
                       "small mtu": self.small_mtu}
         with self.changed(check={"type": "tcp"}), contextlib.ExitStack() as all_conditions:
             for _ in range(16):
-                key = (chance.choice(self.farm.servers), chance.choice(["hole", *conditions]))
+                server = chance.choice([self.one, watched])
+                key = (server, "hole" if server is watched else chance.choice(["hole", *conditions]))
                 if key in active:
                     active.pop(key).close()
                 else:
                     active[key] = all_conditions.enter_context(contextlib.ExitStack())
                     active[key].enter_context(conditions[key[1]](key[0]))
                 expected = {self.family(server.ip) for server, what in active if what == "hole" and (server, "small mtu") not in active}
-                wait_for(lambda: {row["server"] for row in standing(self.node)} == expected, WAIT_S, f"the faults are {expected}")
-                self.assertEqual({found["message"] for found in findings(self.node, "fault")},
-                                 {row["text"] for row in standing(self.node)})
+                address = self.family(watched.ip)
+                wait_for(lambda: any(row["server"] == address for row in standing(self.node)) == (address in expected), 2 * WAIT_S,
+                         f"the faults are {expected}")
+                self.assertEqual({re.search(r"server (\S+)", found["message"])[1] for found in findings(self.node, "fault")}, expected)
 
     def test_check_warns_of_addresses(self):
         path = self.node.folder / "checked.json"

@@ -259,6 +259,7 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 	free(facts.handshakes);
 	json_decref(facts.faults);
 	json_decref(facts.doubts);
+	json_decref(facts.risks);
 	server_list_free(&facts.servers);
 	names_free(names);
 	return code;

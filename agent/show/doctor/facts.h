@@ -150,8 +150,8 @@ struct facts {
 	struct handshake_facts *handshakes; /* by server id */
 	struct neighbour_facts neighbours, neighbours6;
 	struct way_facts ways;
-	/* Rows as in agent/supervisor/faults.h, which the caller frees. Clients have contradicted the doubts. */
-	json_t *faults, *doubts;
+	/* Rows as in agent/supervisor/faults.h, which the caller frees. Clients have contradicted the doubts, and a risk may be harmless. */
+	json_t *faults, *doubts, *risks;
 
 	struct ipv6_facts ipv6;
 

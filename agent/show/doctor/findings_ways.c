@@ -42,6 +42,7 @@ void findings_of_ways(json_t *all, const struct facts *f)
 
 	say_all(all, f->faults, FINDING_FAULT, "");
 	say_all(all, f->doubts, FINDING_WARNING, " (a probe says so, but earlier clients were served)");
+	say_all(all, f->risks, FINDING_WARNING, "");
 	if (ways->error)
 		findings_add(all, FINDING_WARNING, "ways", "the ways to the servers could not be tried: %s",
 			     strerror(-ways->error));

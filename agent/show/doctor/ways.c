@@ -9,7 +9,7 @@
 #include "dataplane/clock.h"
 #include "dataplane/outcomes.h"
 
-enum { BEGINS_WITHIN_MS = 5000 }; /* the last batch of trials */
+enum { BATCH_WAYS = 128, BEGINS_WITHIN_MS = 5000 /* the last batch */ };
 
 struct round {
 	struct facts *facts;
@@ -17,7 +17,7 @@ struct round {
 	struct way_node node;
 	struct shooter shooter;
 	json_t *standing; /* the daemon's faults */
-	struct way ways[TRIAL_WAYS_MAX];
+	struct way ways[BATCH_WAYS];
 	uint32_t count;
 };
 
@@ -29,7 +29,10 @@ static bool is_standing(const struct round *round, const json_t *fault)
 	return false;
 }
 
-/* A server may route only its real clients back, or admit only those. So its handshakes count for more than a shot. */
+/*
+ * A nat server may route only its real clients back, so its recent handshakes count for more than a stranger's shot. The other
+ * shots have the traffic's own addresses, and the clients may have been served before the fault began.
+ */
 static void tell_astray(const struct round *round, const struct way *way)
 {
 	const struct handshake_facts recent = round->facts->handshakes[way->id];
@@ -42,7 +45,7 @@ static void tell_astray(const struct round *round, const struct way *way)
 	(void)dp_view_server_outcomes(round->node.view, way->id, &ever);
 	if (!ever.completed || recent.stalled || is_standing(round, json_array_get(found, 0)))
 		json_array_extend(round->facts->faults, found);
-	else if (!recent.answered)
+	else if (!recent.answered || way->entry.forward != LB_FORWARD_NAT)
 		json_array_extend(round->facts->doubts, found);
 }
 
@@ -71,26 +74,21 @@ static void tell(const struct round *round, struct way *way)
 		facts->ways.left_to_holder += way->service->is_by_arp;
 	}
 	way_tell_mtu(way, facts->faults);
+	way_tell_large_pings(way, facts->risks);
 	way_tell_ports(way, facts->faults);
 	facts->ways.tried++;
 }
 
 static int try_batch(struct round *round)
 {
-	struct way *ways[TRIAL_WAYS_MAX];
-	int err;
+	const int err = trial_judge(&round->shooter, &round->node, round->ways, round->count);
 
-	for (uint32_t i = 0; i < round->count; i++)
-		ways[i] = &round->ways[i];
-	err = trial_judge(&round->shooter, &round->node, ways, round->count);
-	if (!err)
-		err = trial_knock(&round->shooter, &round->node, ways, round->count);
 	if (err)
 		return err;
 	if (!way_node_refresh(&round->node, round->pin_dir))
 		return -EIO;
 	for (uint32_t i = 0; i < round->count; i++)
-		tell(round, ways[i]);
+		tell(round, &round->ways[i]);
 	round->count = 0;
 	return 0;
 }
@@ -118,7 +116,7 @@ static void try_all(struct round *round)
 		ways->count++;
 		if (ways->error || (!round->count && dp_now_ms() > until_ms))
 			continue;
-		if (++round->count < TRIAL_WAYS_MAX)
+		if (++round->count < BATCH_WAYS)
 			continue;
 		ways->error = try_batch(round);
 		round->count = 0;
@@ -156,6 +154,7 @@ void facts_of_ways(struct facts *facts, const char *pin_dir, const char *run_dir
 
 	facts->faults = json_array();
 	facts->doubts = json_array();
+	facts->risks = json_array();
 	if (!round)
 		return;
 	*round =

@@ -3,6 +3,7 @@
  * Each line begins with its key, and belongs to the last service:
  *
  *   service NAME CHECKED ALONE BY_ARP NAMES_FRONTENDS CHECKS_FIRST_PORT     these five are 0 or 1
+ *   check INTERVAL_MS BY_PING
  *   port PUBLISHED TARGET
  *   frontend ADDRESS, source ADDRESS, gateway ADDRESS
  */
@@ -96,17 +97,23 @@ static bool connects_to_first_port(const struct check_spec *check)
 
 static void print_service(FILE *file, const struct mesh *mesh, const struct static_service *s, const struct gateways *floating)
 {
-	bool is_checked = true, checks_first_port = true, has_nat = false;
+	bool is_checked = true, checks_first_port = true, checks_by_ping = false, has_nat = false;
+	uint32_t interval_ms = 0;
 
 	for (const struct static_backend *b = s->backends; b < s->backends + s->backend_count; b++) {
 		const struct check_spec *check = mesh_server_check(s, b);
+		const bool has_check = check && check->request.type != CHECK_NONE;
 
-		is_checked &= check && check->request.type != CHECK_NONE;
+		is_checked &= has_check;
+		checks_by_ping |= has_check && check->request.type == CHECK_PING;
+		if (has_check && check->timing.interval_ms > interval_ms)
+			interval_ms = check->timing.interval_ms;
 		checks_first_port &= connects_to_first_port(check);
 		has_nat |= b->forward == LB_FORWARD_NAT;
 	}
 	fprintf(file, "service %s %d %d %d %d %d\n", s->name, is_checked, is_alone(mesh),
 		s->balancing.announce == BALANCING_ANNOUNCE_ARP, mesh_address_count(s) != 0, checks_first_port);
+	fprintf(file, "check %u %d\n", interval_ms, checks_by_ping);
 	print_ports(file, s);
 	print_frontends(file, "frontend", mesh, s);
 	for (uint32_t i = 0; i < s->source_count && i < ITINERARY_ADDRESSES_MAX; i++)
@@ -168,6 +175,9 @@ static void read_detail(struct itinerary_service *s, const char *line)
 		read_address(&s->sources, first);
 	} else if (!strcmp(key, "gateway")) {
 		read_address(&s->gateways, first);
+	} else if (!strcmp(key, "check")) {
+		s->check_interval_ms = (uint32_t)strtoul(first, NULL, 10);
+		s->checks_by_ping = *second == '1';
 	} else if (!strcmp(key, "port") && s->port_count < ITINERARY_PORTS_MAX) {
 		s->published[s->port_count] = (uint16_t)strtoul(first, NULL, 10);
 		s->targets[s->port_count++] = (uint16_t)strtoul(second, NULL, 10);

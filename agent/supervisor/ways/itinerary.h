@@ -19,9 +19,11 @@ struct itinerary_addresses {
 struct itinerary_service {
 	uint64_t hash; /* of the name, as in lb_pool */
 	char name[MESH_NAME_MAX];
-	bool is_checked;        /* all its servers are, so they expect the node's SYNs */
-	bool checks_first_port; /* each of those checks connects to it */
-	bool is_alone;          /* no other node takes its clients */
+	bool is_checked;            /* all its servers are, so they expect the node's SYNs */
+	bool checks_first_port;     /* each of those checks connects to it */
+	bool checks_by_ping;        /* one of them does */
+	uint32_t check_interval_ms; /* the longest */
+	bool is_alone;              /* no other node takes its clients */
 	bool is_by_arp;
 	bool names_frontends;                                                  /* else they are those of "vips" */
 	uint16_t published[ITINERARY_PORTS_MAX], targets[ITINERARY_PORTS_MAX]; /* of TCP, without ranges */

@@ -2,24 +2,23 @@
 #include "agent/supervisor/ways/trial.h"
 
 #include <errno.h>
+#include <sys/param.h>
 
 #include "control/base/cleanup.h"
 #include "dataplane/outliers/watched.h"
 
 enum {
-	STRIKES = 6,   /* rounds that must agree, so that random loss is no fault */
-	VOIDS_MAX = 3, /* rounds in which the control is lost too */
 	SMALL_PAYLOAD = 8,
-	MEDIUM_SIZE = 1200, /* above the limit of filters for large pings, and below the MTU of tunnels */
-	SEARCH_COPIES = 2,
-	SEARCH_WAIT_MS = 40,
-	KNOCKS = 3,
+	MEDIUM_SIZE = 1200, /* above the limit of most filters for large pings, and below the MTU of tunnels */
+	RUNG_WAIT_MS = 40,
+	JUDGE_ROUNDS = 4,
+	JUDGE_SPARE_ROUNDS = 2,
+	JUDGE_KNOCKS = 3,
 };
 
-/* The shots of a round, in the order of sending: each control follows its shots, so a rate limit hits the control first. */
-enum { FULL, FULL_PING, TRAFFIC, MEDIUM_PING, SMALL, OWN, ROUND_SHOTS };
-enum { SCREEN_FULL, SCREEN_TRAFFIC, SCREEN_OWN, SCREEN_SHOTS };
-_Static_assert(SCREEN_WAYS_MAX *SCREEN_SHOTS <= SHOTS_MAX && TRIAL_WAYS_MAX * ITINERARY_PORTS_MAX <= SHOTS_MAX, "");
+/* The shots of a round, in the order of sending: each control follows its shot, so a rate limit hits the control first. */
+enum { FULL, TRAFFIC, SMALL, OWN, ROUND_SHOTS };
+_Static_assert(TRIAL_WAYS_MAX *ROUND_SHOTS <= SHOTS_MAX && TRIAL_WAYS_MAX * ITINERARY_PORTS_MAX <= SHOTS_MAX, "");
 
 static struct shot from_node(const struct way *way, enum shot_kind kind, uint16_t size)
 {
@@ -39,12 +38,13 @@ static bool has_traffic_shot(const struct way *way)
 	return ip_address_is_set(way->as_traffic.to);
 }
 
-/* A server may admit only fullnat's source. The other ways of forwarding take the path of the node's own packets. */
-static struct shot sized(const struct way *way, enum shot_kind kind, uint16_t size)
+/* The other ways of forwarding take the path of the node's own packets. */
+static struct shot sized(const struct inquiry *inquiry, uint16_t size)
 {
-	struct shot shot = from_node(way, kind, size);
+	const struct way *way = inquiry->way;
+	struct shot shot = from_node(way, inquiry->kind, size);
 
-	if (kind != SHOT_PING && way->entry.forward == LB_FORWARD_FULLNAT && has_traffic_shot(way))
+	if (inquiry->uses_source && way->entry.forward == LB_FORWARD_FULLNAT && has_traffic_shot(way))
 		shot.from = way->as_traffic.from;
 	return shot;
 }
@@ -70,179 +70,128 @@ static bool is_answered(const struct shot *shot)
 	return shot->result == SHOT_ANSWERED || shot->result == SHOT_REFUSED;
 }
 
-/* -- screening --------------------------------------------------------------------------------- */
+/* -- asking ------------------------------------------------------------------------------------ */
 
-static void load_screening(const struct screening *screening, enum shot_kind kind, bool with_control, struct shot *shots)
+uint8_t trial_questions(const struct way *way)
 {
-	shots[SCREEN_FULL] = sized(screening->way, kind, way_size(screening->way));
-	shots[SCREEN_TRAFFIC] = as_traffic(screening->way, kind);
-	if (with_control)
-		shots[SCREEN_OWN] = from_node(screening->way, kind, 0);
+	return has_traffic_shot(way) ? ASK_SIZE | ASK_TRAFFIC : ASK_SIZE;
 }
-
-static void read_screening(struct screening *screening, const struct shot *shots)
-{
-	if (shots[SCREEN_FULL].result != SHOT_LOST)
-		screening->lost &= (uint8_t)~SCREEN_LOST_FULL;
-	if (shots[SCREEN_TRAFFIC].result != SHOT_LOST)
-		screening->lost &= (uint8_t)~SCREEN_LOST_TRAFFIC;
-	for (int i = 0; i < SCREEN_SHOTS; i++)
-		if (is_answered(&shots[i]) || shots[i].result == SHOT_TOO_BIG)
-			screening->is_silent = false;
-}
-
-static bool is_due(const struct screening *screening, enum shot_kind kind)
-{
-	if (!screening->lost)
-		return false;
-	return kind == SHOT_PING || (screening->ignores_pings && way_has_tcp(screening->way));
-}
-
-static int screen_once(struct shooter *shooter, const struct way_node *node, struct screening *all, uint32_t count,
-		       enum shot_kind kind, bool with_control)
-{
-	AUTO_FREE struct shot(*shots)[SCREEN_SHOTS] = calloc(count + 1, sizeof(*shots));
-	int err;
-
-	if (!shots)
-		return -ENOMEM;
-	for (uint32_t i = 0; i < count; i++)
-		if (is_due(&all[i], kind))
-			load_screening(&all[i], kind, with_control, shots[i]);
-	err = fire(shooter, node, *shots, count * SCREEN_SHOTS, SHOT_LIMIT_MS);
-	for (uint32_t i = 0; i < count; i++)
-		if (is_due(&all[i], kind))
-			read_screening(&all[i], shots[i]);
-	return err;
-}
-
-static int screen_twice(struct shooter *shooter, const struct way_node *node, struct screening *all, uint32_t count,
-			enum shot_kind kind)
-{
-	const int err = screen_once(shooter, node, all, count, kind, false);
-
-	if (err)
-		return err;
-	return screen_once(shooter, node, all, count, kind, true);
-}
-
-int trial_screen(struct shooter *shooter, const struct way_node *node, struct screening *all, uint32_t count)
-{
-	int err;
-
-	for (uint32_t i = 0; i < count; i++) {
-		all[i].lost = SCREEN_LOST_FULL | SCREEN_LOST_TRAFFIC;
-		all[i].is_silent = true;
-	}
-	err = screen_twice(shooter, node, all, count, SHOT_PING);
-	if (err)
-		return err;
-	for (uint32_t i = 0; i < count; i++) {
-		all[i].ignores_pings = all[i].is_silent;
-		if (all[i].ignores_pings) /* the node's own firewall may have refused them */
-			all[i].lost = SCREEN_LOST_FULL | SCREEN_LOST_TRAFFIC;
-	}
-	return screen_twice(shooter, node, all, count, SHOT_ACK);
-}
-
-/* -- judging ----------------------------------------------------------------------------------- */
-
-struct suspicion {
-	uint8_t strikes, voids;
-	bool is_dismissed;
-};
-
-/* A SYN tests the way to the server, and only a ping also the way back. */
-enum { HOLE, HOLE_FOR_PINGS, ASTRAY, SUSPICIONS };
 
 struct hearing {
-	struct way *way;
-	struct suspicion of[SUSPICIONS];
-	uint16_t fits, too_long; /* of the search for the path's MTU */
+	struct inquiry *inquiry;
+	uint8_t open; /* questions */
+	uint8_t size_strikes, traffic_strikes, voids;
 };
 
-static bool is_proven(const struct suspicion *suspicion)
+static bool is_merged(const struct inquiry *inquiry)
 {
-	return !suspicion->is_dismissed && suspicion->strikes >= STRIKES;
+	return inquiry->rounds && inquiry->asks == (ASK_SIZE | ASK_TRAFFIC);
 }
 
-static bool is_open(const struct hearing *hearing)
+static void load_first(const struct inquiry *inquiry, struct shot *shots)
 {
-	for (int i = 0; i < SUSPICIONS; i++)
-		if (!hearing->of[i].is_dismissed && !is_proven(&hearing->of[i]))
-			return true;
-	return false;
+	const struct way *way = inquiry->way;
+
+	if (inquiry->asks & ASK_LIFE)
+		shots[OWN] = from_node(way, inquiry->kind, 0);
+	if (inquiry->asks & ASK_TRAFFIC)
+		shots[TRAFFIC] = as_traffic(way, inquiry->kind);
+	if (is_merged(inquiry))
+		shots[TRAFFIC].size = (uint16_t)(way_size(way) - lb_server_headers(&way->entry));
+	else if (inquiry->asks & ASK_SIZE)
+		shots[FULL] = sized(inquiry, way_size(way));
 }
 
-static struct hearing open_hearing(struct way *way)
+static void learn(struct way *way, const struct shot *shots)
 {
-	struct hearing hearing = {.way = way};
-
-	if (way->verdict.carried)
-		hearing.of[HOLE].strikes = hearing.of[HOLE_FOR_PINGS].strikes = STRIKES - 1;
-	if (way->verdict.is_astray)
-		hearing.of[ASTRAY].strikes = STRIKES - 1;
-	hearing.of[HOLE_FOR_PINGS].is_dismissed = !way_has_tcp(way) || way->entry.forward >= LB_FORWARD_DR;
-	way->mss = 0;
-	return hearing;
+	for (int i = 0; i < ROUND_SHOTS; i++)
+		way->mss = shots[i].mss ?: way->mss;
+	way->is_reached |= is_answered(&shots[TRAFFIC]);
 }
 
-static enum shot_kind kind_for(const struct way *way)
+static void pass(struct hearing *hearing, uint8_t questions)
 {
-	return way_has_tcp(way) ? SHOT_SYN : SHOT_PING;
+	hearing->inquiry->passed |= hearing->open & questions;
+	hearing->open &= (uint8_t)~questions;
+}
+
+/* A router that says "too big" would tell a client too. */
+static void read_passes(struct hearing *hearing, const struct shot *shots)
+{
+	if (is_answered(&shots[FULL]) || shots[FULL].result == SHOT_TOO_BIG)
+		pass(hearing, ASK_SIZE);
+	if (is_answered(&shots[TRAFFIC]))
+		pass(hearing, shots[TRAFFIC].size ? ASK_SIZE | ASK_TRAFFIC : ASK_TRAFFIC);
+	if (is_answered(&shots[OWN]))
+		pass(hearing, ASK_LIFE);
 }
 
 /* The control has a payload too, because some firewalls drop each SYN with one. */
-static uint16_t small_size(const struct way *way)
+static uint16_t control_size(const struct inquiry *inquiry)
 {
-	return shots_headers(way->server) + SMALL_PAYLOAD;
+	return inquiry->control_size ?: shots_headers(inquiry->way->server) + SMALL_PAYLOAD;
+}
+
+/* Among pings, one control serves both questions. */
+static int control_of_traffic(const struct hearing *hearing)
+{
+	return hearing->inquiry->kind == SHOT_PING && hearing->open & ASK_SIZE ? SMALL : OWN;
 }
 
 static void load_round(const struct hearing *hearing, struct shot *shots)
 {
-	const struct way *way = hearing->way;
+	const struct inquiry *inquiry = hearing->inquiry;
 
-	shots[FULL] = sized(way, kind_for(way), way_size(way));
-	shots[TRAFFIC] = as_traffic(way, kind_for(way));
-	shots[SMALL] = sized(way, kind_for(way), small_size(way));
-	shots[OWN] = from_node(way, kind_for(way), 0);
-	if (hearing->of[HOLE_FOR_PINGS].is_dismissed)
-		return;
-	shots[FULL_PING] = sized(way, SHOT_PING, way_size(way));
-	shots[MEDIUM_PING] = sized(way, SHOT_PING, MEDIUM_SIZE);
+	if (hearing->open & ASK_SIZE) {
+		shots[FULL] = sized(inquiry, way_size(inquiry->way));
+		shots[SMALL] = sized(inquiry, control_size(inquiry));
+	}
+	if (hearing->open & ASK_TRAFFIC)
+		shots[TRAFFIC] = as_traffic(inquiry->way, inquiry->kind);
+	if (hearing->open & ASK_TRAFFIC && control_of_traffic(hearing) == OWN)
+		shots[OWN] = from_node(inquiry->way, inquiry->kind, 0);
 }
 
-static void weigh(struct suspicion *suspicion, const struct shot *shot, bool has_control)
+static void weigh(struct hearing *hearing, enum question question, const struct shot *shot, bool has_control)
 {
-	if (is_proven(suspicion))
+	uint8_t *strikes = question == ASK_SIZE ? &hearing->size_strikes : &hearing->traffic_strikes;
+	bool is_over;
+
+	if (!(hearing->open & question))
 		return;
-	if (has_control)
-		suspicion->strikes++;
+	if (shot->result == SHOT_LOST && has_control)
+		is_over = ++*strikes == hearing->inquiry->rounds;
 	else
-		suspicion->voids++;
-	if (shot->result != SHOT_LOST || suspicion->voids >= VOIDS_MAX)
-		suspicion->is_dismissed = true;
+		is_over = ++hearing->voids > hearing->inquiry->spare_rounds;
+	if (*strikes == hearing->inquiry->rounds)
+		hearing->inquiry->failed |= (uint8_t)question;
+	if (is_over)
+		hearing->open &= (uint8_t)~question;
 }
 
-/* A client sends no more than the server's MSS, so a longer packet proves nothing, and nor does one to a closed port. */
+/* A client sends no more than the server's MSS, so a longer SYN proves nothing, and nor does one to a closed port. */
 static void read_round(struct hearing *hearing, const struct shot *shots)
 {
-	struct way *way = hearing->way;
-	bool knows_size;
+	const struct way *way = hearing->inquiry->way;
+	const bool knows_size = way->mss || hearing->inquiry->kind != SHOT_SYN;
+	const struct shot *own = &shots[control_of_traffic(hearing)];
 
-	for (int i = 0; i < ROUND_SHOTS; i++)
-		way->mss = shots[i].mss ?: way->mss;
-	knows_size = way->mss || !way_has_tcp(way);
-	way->is_reached |= is_answered(&shots[TRAFFIC]);
-	weigh(&hearing->of[ASTRAY], &shots[TRAFFIC], is_answered(&shots[OWN]));
-	if (shots[FULL].size != way_size(way))
-		return;
-	weigh(&hearing->of[HOLE], &shots[FULL], knows_size && is_answered(&shots[SMALL]));
-	weigh(&hearing->of[HOLE_FOR_PINGS], &shots[FULL_PING], knows_size && is_answered(&shots[MEDIUM_PING]));
+	read_passes(hearing, shots);
+	weigh(hearing, ASK_TRAFFIC, &shots[TRAFFIC], is_answered(own));
+	if (shots[FULL].size == way_size(way))
+		weigh(hearing, ASK_SIZE, &shots[FULL], knows_size && is_answered(&shots[SMALL]));
 }
 
-/* Returns how many were open. */
-static int hear_round(struct shooter *shooter, const struct way_node *node, struct hearing *all, uint32_t count)
+/* One more round than it needs, because the first may only learn the MSS. */
+static bool has_round(const struct hearing *hearing, int round)
+{
+	const struct inquiry *inquiry = hearing->inquiry;
+
+	return hearing->open && inquiry->rounds && round <= inquiry->rounds + inquiry->spare_rounds + 1;
+}
+
+/* Round 0 is the first volley. Returns how many go on. */
+static int hear(struct shooter *shooter, const struct way_node *node, struct hearing *all, uint32_t count, int round)
 {
 	AUTO_FREE struct shot(*shots)[ROUND_SHOTS] = calloc(count + 1, sizeof(*shots));
 	int open = 0, err;
@@ -250,102 +199,106 @@ static int hear_round(struct shooter *shooter, const struct way_node *node, stru
 	if (!shots)
 		return -ENOMEM;
 	for (uint32_t i = 0; i < count; i++) {
-		if (!is_open(&all[i]))
-			continue;
-		load_round(&all[i], shots[i]);
-		open++;
+		if (!round && all[i].open && !all[i].inquiry->is_suspected)
+			load_first(all[i].inquiry, shots[i]);
+		else if (round && has_round(&all[i], round))
+			load_round(&all[i], shots[i]);
 	}
 	err = fire(shooter, node, *shots, count * ROUND_SHOTS, SHOT_LIMIT_MS);
-	for (uint32_t i = 0; i < count; i++)
-		if (is_open(&all[i]))
+	for (uint32_t i = 0; i < count; i++) {
+		if (!all[i].open)
+			continue;
+		learn(all[i].inquiry->way, shots[i]);
+		if (!round)
+			read_passes(&all[i], shots[i]);
+		else if (has_round(&all[i], round))
 			read_round(&all[i], shots[i]);
+		open += has_round(&all[i], round + 1);
+	}
 	return err ?: open;
 }
 
-static bool is_searching(const struct hearing *hearing)
+int trial_ask(struct shooter *shooter, const struct way_node *node, struct inquiry *all, uint32_t count)
 {
-	return hearing->fits + 1 < hearing->too_long;
+	struct hearing hearings[TRIAL_WAYS_MAX];
+	int left, round = 0;
+
+	for (uint32_t i = 0; i < count; i++)
+		hearings[i] = (struct hearing){.inquiry = &all[i], .open = all[i].asks};
+	do
+		left = hear(shooter, node, hearings, count, round++);
+	while (left > 0);
+	return left;
 }
 
-/* One step of a binary search, as in RFC 4821. Returns how many were searching. */
-static int search_once(struct shooter *shooter, const struct way_node *node, struct hearing *all, uint32_t count, int wait_ms)
+/* -- measuring --------------------------------------------------------------------------------- */
+
+/* The common MTUs, as the plateaus of RFC 1191. From above, only the last shot of a search reaches the server. 0: the end. */
+static uint16_t rung_below(uint16_t size)
 {
-	AUTO_FREE struct shot(*shots)[SEARCH_COPIES] = calloc(count + 1, sizeof(*shots));
-	int searching = 0, err;
+	static const uint16_t rungs[] = {9000, 8000, 4000, 2000, 1500, 1492, 1480, 1476, 1460, 1450, 1440,
+					 1420, 1400, 1380, 1350, 1300, 1280, 1200, 1000, 576,  0};
+	const uint16_t *rung = rungs;
 
-	if (!shots)
-		return -ENOMEM;
-	for (uint32_t i = 0; i < count; i++) {
-		const enum shot_kind kind = is_proven(&all[i].of[HOLE]) ? kind_for(all[i].way) : SHOT_PING;
-
-		for (int copy = 0; is_searching(&all[i]) && copy < SEARCH_COPIES; copy++)
-			shots[i][copy] = sized(all[i].way, kind, (uint16_t)((all[i].fits + all[i].too_long) / 2));
-	}
-	err = fire(shooter, node, *shots, count * SEARCH_COPIES, wait_ms);
-	for (uint32_t i = 0; i < count; i++) {
-		if (!is_searching(&all[i]))
-			continue;
-		searching++;
-		if (is_answered(&shots[i][0]) || is_answered(&shots[i][1]))
-			all[i].fits = shots[i][0].size;
-		else
-			all[i].too_long = shots[i][0].size;
-	}
-	return err ?: searching;
-}
-
-static bool has_hole(const struct hearing *hearing)
-{
-	return is_proven(&hearing->of[HOLE]) || is_proven(&hearing->of[HOLE_FOR_PINGS]);
+	while (*rung >= size)
+		rung++;
+	return *rung;
 }
 
 /* A hole that was known keeps its size, so that its words stay the same. */
-static void begin_search(struct hearing *hearing)
+static bool has_new_hole(const struct inquiry *inquiry)
 {
-	const struct way *way = hearing->way;
+	const struct way *way = inquiry->way;
 
-	if (!has_hole(hearing))
-		return;
-	if (way->verdict.carried && way->verdict.carried < way_size(way)) {
-		hearing->fits = way->verdict.carried;
-		return;
-	}
-	hearing->fits = is_proven(&hearing->of[HOLE]) ? small_size(way) : MEDIUM_SIZE;
-	hearing->too_long = way_size(way);
+	return inquiry->failed & ASK_SIZE && (!way->verdict.carried || way->verdict.carried >= way_size(way));
 }
 
-/* A search that loses no shot has met a repair, or follows random loss. */
-static void close_hearing(const struct hearing *hearing)
+/* A search whose first shot is answered has met a repair, or follows random loss. */
+static void read_rung(const struct inquiry *inquiry, struct shot *shot)
 {
-	struct way *way = hearing->way;
+	struct way *way = inquiry->way;
+	const uint16_t next = rung_below(shot->size);
 
-	way->verdict.is_astray = is_proven(&hearing->of[ASTRAY]);
-	way->verdict.carried = hearing->fits + 1 < way_size(way) ? hearing->fits : 0;
+	way->verdict.carried = is_answered(shot) && shot->size < way_size(way) ? shot->size : 0;
+	if (shot->result == SHOT_LOST && next)
+		*shot = sized(inquiry, next);
+	else
+		*shot = (struct shot){0};
 }
 
-int trial_judge(struct shooter *shooter, const struct way_node *node, struct way *const *ways, uint32_t count)
+static int measure(struct shooter *shooter, const struct way_node *node, const struct inquiry *all, uint32_t count)
 {
-	struct hearing all[TRIAL_WAYS_MAX];
-	int left = (int)count, slowest_ms = 0;
+	AUTO_FREE struct shot *shots = calloc(count + 1, sizeof(*shots));
+	const int wait_ms = RUNG_WAIT_MS + 2 * MIN(shooter->slowest_ms, SHOT_LIMIT_MS);
+	bool goes_on = true;
+	int err = 0;
 
+	if (!shots)
+		return -ENOMEM;
 	for (uint32_t i = 0; i < count; i++)
-		all[i] = open_hearing(ways[i]);
-	/* A server whose MSS keeps changing would never come to an end. */
-	for (int round = 0; left > 0 && round < STRIKES + VOIDS_MAX; round++) {
-		left = hear_round(shooter, node, all, count);
-		if (left > 0 && shooter->slowest_ms > slowest_ms)
-			slowest_ms = shooter->slowest_ms;
+		if (has_new_hole(&all[i]))
+			shots[i] = sized(&all[i], way_size(all[i].way));
+	while (!err && goes_on) {
+		err = fire(shooter, node, shots, count, wait_ms);
+		goes_on = false;
+		for (uint32_t i = 0; i < count; i++) {
+			if (shots[i].size)
+				read_rung(&all[i], &shots[i]);
+			goes_on |= shots[i].size != 0;
+		}
 	}
-	if (left < 0)
-		return left;
-	for (uint32_t i = 0; i < count; i++)
-		begin_search(&all[i]);
-	do
-		left = search_once(shooter, node, all, count, SEARCH_WAIT_MS + 2 * slowest_ms);
-	while (left > 0);
-	for (uint32_t i = 0; !left && i < count; i++)
-		close_hearing(&all[i]);
-	return left;
+	return err;
+}
+
+int trial_conclude(struct shooter *shooter, const struct way_node *node, const struct inquiry *all, uint32_t count)
+{
+	for (const struct inquiry *inquiry = all; inquiry < all + count; inquiry++) {
+		if (inquiry->passed & ASK_SIZE)
+			inquiry->way->verdict.carried = 0;
+		if ((inquiry->passed | inquiry->failed) & ASK_TRAFFIC)
+			inquiry->way->verdict.is_astray = inquiry->failed & ASK_TRAFFIC;
+	}
+	return measure(shooter, node, all, count);
 }
 
 /* -- ports ------------------------------------------------------------------------------------- */
@@ -365,46 +318,118 @@ static bool can_be_knocked(const struct way *way)
 	return way->entry.forward < LB_FORWARD_DR || is_tried_as_traffic(way);
 }
 
-static struct shot knock_at(const struct way *way, uint32_t index)
+static struct shot shot_of_knock(const struct knock *knock)
 {
+	const struct way *way = knock->way;
+	const bool is_delivered = way->entry.forward >= LB_FORWARD_DR;
 	struct shot shot = from_node(way, SHOT_SYN, 0);
 
-	if (way->trusts_check && way_port(way, index) == way_port(way, 0))
-		return (struct shot){0};
-	if (has_traffic_shot(way) && is_tried_as_traffic(way))
+	if ((knock->as_traffic || is_delivered) && has_traffic_shot(way) && is_tried_as_traffic(way))
 		shot = as_traffic(way, SHOT_SYN);
-	shot.to_port = way->entry.forward >= LB_FORWARD_DR ? way->service->published[index] : way_port(way, index);
+	shot.to_port = is_delivered ? way->service->published[knock->index] : way_port(way, knock->index);
 	return shot;
 }
 
-/* A port counts as open after one answer, and else by its last result. */
-static void read_knocks(struct way *way, struct shot *shots)
+static void read_knock(struct knock *knock, struct shot *shot)
 {
-	way->verdict.refusing_port = way->verdict.silent_port = 0;
-	for (struct shot *shot = shots + ITINERARY_PORTS_MAX; shot-- > shots;) {
-		if (shot->result == SHOT_REFUSED)
-			way->verdict.refusing_port = shot->to_port;
-		else if (shot->result != SHOT_LOST)
-			shot->to = (struct ip_address){0};
-		else if (is_tried_as_traffic(way))
-			way->verdict.silent_port = shot->to_port;
-	}
+	if (shot->result == SHOT_LOST && --knock->tries)
+		return;
+	if (shot->result == SHOT_REFUSED)
+		knock->refusing_port = shot->to_port;
+	else if (shot->result == SHOT_LOST && knock->as_traffic && is_tried_as_traffic(knock->way))
+		knock->silent_port = shot->to_port;
+	*shot = (struct shot){0};
 }
 
-int trial_knock(struct shooter *shooter, const struct way_node *node, struct way *const *ways, uint32_t count)
+int trial_knock(struct shooter *shooter, const struct way_node *node, struct knock *all, uint32_t count)
 {
-	AUTO_FREE struct shot(*shots)[ITINERARY_PORTS_MAX] = calloc(count + 1, sizeof(*shots));
+	AUTO_FREE struct shot *shots = calloc(count + 1, sizeof(*shots));
+	bool goes_on = true;
 	int err = 0;
 
 	if (!shots)
 		return -ENOMEM;
 	for (uint32_t i = 0; i < count; i++)
-		for (uint32_t port = 0; can_be_knocked(ways[i]) && port < ways[i]->service->port_count; port++)
-			shots[i][port] = knock_at(ways[i], port);
-	for (int knock = 0; !err && knock < KNOCKS; knock++) {
-		err = fire(shooter, node, *shots, count * ITINERARY_PORTS_MAX, SHOT_LIMIT_MS);
-		for (uint32_t i = 0; i < count; i++)
-			read_knocks(ways[i], shots[i]);
+		if (all[i].way && can_be_knocked(all[i].way))
+			shots[i] = shot_of_knock(&all[i]);
+	while (!err && goes_on) {
+		err = fire(shooter, node, shots, count, SHOT_LIMIT_MS);
+		goes_on = false;
+		for (uint32_t i = 0; i < count; i++) {
+			if (ip_address_is_set(shots[i].to))
+				read_knock(&all[i], &shots[i]);
+			goes_on |= ip_address_is_set(shots[i].to);
+		}
 	}
+	return err;
+}
+
+/* -- on demand --------------------------------------------------------------------------------- */
+
+static struct inquiry inquiry_of_judge(struct way *way)
+{
+	return (struct inquiry){.way = way,
+				.kind = way_has_tcp(way) ? SHOT_SYN : SHOT_PING,
+				.asks = trial_questions(way),
+				.rounds = JUDGE_ROUNDS,
+				.spare_rounds = JUDGE_SPARE_ROUNDS,
+				.uses_source = way_has_tcp(way)};
+}
+
+/* A SYN tests the way to the server, and only a ping also the way back. */
+static int judge_pings(struct shooter *shooter, const struct way_node *node, struct inquiry *all, uint32_t count)
+{
+	int err;
+
+	for (uint32_t i = 0; i < count; i++) {
+		struct way *way = all[i].way;
+		const bool is_due = all[i].kind == SHOT_SYN && all[i].passed & ASK_SIZE && way->entry.forward < LB_FORWARD_DR;
+
+		all[i] = (struct inquiry){.way = way, .kind = SHOT_PING, .rounds = JUDGE_ROUNDS, .control_size = MEDIUM_SIZE};
+		if (is_due && way->mss)
+			all[i].asks = ASK_SIZE;
+	}
+	err = trial_ask(shooter, node, all, count);
+	for (uint32_t i = 0; i < count; i++)
+		all[i].way->loses_large_pings = all[i].failed;
+	return err;
+}
+
+/* The verdict names the first bad port. */
+static int judge_ports(struct shooter *shooter, const struct way_node *node, struct way *ways, uint32_t count)
+{
+	AUTO_FREE struct knock *knocks = calloc((size_t)count * ITINERARY_PORTS_MAX + 1, sizeof(*knocks));
+	uint32_t used = 0;
+	int err;
+
+	if (!knocks)
+		return -ENOMEM;
+	for (struct way *way = ways; way < ways + count; way++)
+		for (uint32_t index = 0; index < way->service->port_count; index++)
+			knocks[used++] = (struct knock){.way = way, .index = index, .tries = JUDGE_KNOCKS, .as_traffic = true};
+	err = trial_knock(shooter, node, knocks, used);
+	for (const struct knock *knock = knocks; knock < knocks + used; knock++) {
+		struct way_verdict *verdict = &knock->way->verdict;
+
+		verdict->refusing_port = verdict->refusing_port ?: knock->refusing_port;
+		verdict->silent_port = verdict->silent_port ?: knock->silent_port;
+	}
+	return err;
+}
+
+int trial_judge(struct shooter *shooter, const struct way_node *node, struct way *ways, uint32_t count)
+{
+	struct inquiry all[TRIAL_WAYS_MAX];
+	int err;
+
+	for (uint32_t i = 0; i < count; i++)
+		all[i] = inquiry_of_judge(&ways[i]);
+	err = trial_ask(shooter, node, all, count);
+	if (!err)
+		err = trial_conclude(shooter, node, all, count);
+	if (!err)
+		err = judge_pings(shooter, node, all, count);
+	if (!err)
+		err = judge_ports(shooter, node, ways, count);
 	return err;
 }

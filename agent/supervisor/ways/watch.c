@@ -1,43 +1,37 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/*
- * A pass screens the servers that have a fault, and the next of the others. Only those that lose a shot get a trial, so a sound
- * server without a check never sees a SYN.
- */
+/* A pass gives a turn to the servers that have a fault, and to the next of the others. budget.h says what a turn may send. */
 #include "agent/supervisor/ways/watch.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <sys/eventfd.h>
 
-#include "agent/supervisor/ways/trial.h"
+#include "agent/supervisor/ways/budget.h"
 #include "control/base/cleanup.h"
 #include "control/base/json_auto.h"
 #include "dataplane/clock.h"
 #include "dataplane/machine/aside.h"
 #include "dataplane/outcomes.h"
 #include "lbtables/director/ends.h"
+#include "lbtables/director/lb_failure.h"
 #include "lbtables/rules/ring.h"
 
 enum {
-	PASS_MS = 2000,
-	TURN_WAYS = 512, /* that a pass screens, beside those with a fault */
-	PASS_TRIALS = 32,
-	/* How long a screening trusts what a trial has learnt: an MSS, or that its losses mean nothing. */
-	TRUST_CHECKED_MS = 1000,
-	TRUST_UNCHECKED_MS = 5 * 60 * 1000,
+	PASS_MS = 1000,
+	TURN_WAYS = 256, /* of a pass, beside those with a fault */
+	PASS_WAYS = TURN_WAYS + FAULTS_MAX,
+	ALLOWANCES = 4 * LB_SERVERS_MAX,
 };
-_Static_assert(TURN_WAYS + FAULTS_MAX <= SCREEN_WAYS_MAX && (int)PASS_TRIALS <= TRIAL_WAYS_MAX, "");
+_Static_assert((int)PASS_WAYS <= TRIAL_WAYS_MAX, "");
 
 /* What the watch remembers of a server. */
 struct memory {
 	uint64_t identity; /* 0: nothing */
 	struct way_verdict verdict;
+	struct budget budget;
 	uint16_t mss;
-	uint8_t harmless; /* SCREEN_LOST_* that a trial has not borne out */
-	bool has_knocked;
-	bool was_reached;    /* as the traffic, by a shot */
-	bool serves_clients; /* although that shot is lost: its routes may cover only the real ones */
-	uint64_t tried_ms;
+	bool was_reached;               /* as the traffic, by a shot */
+	bool serves_clients;            /* although that shot is lost: its routes may cover only the real ones */
 	uint64_t completed, unanswered; /* its handshakes, at the last pass */
 };
 
@@ -52,28 +46,35 @@ struct way_watch {
 	/* The thread's. */
 	json_t *told;
 	uint32_t next_id;
-	struct memory *memories; /* by the server's id */
+	struct memory *memories;      /* by the server's id */
+	struct allowance *allowances; /* by a hash of the address. Servers that collide share one */
 };
 
 struct pass {
 	struct way_watch *watch;
 	struct way_node node;
-	struct way *ways;
-	struct screening *screenings; /* beside them */
+	bool is_refreshed; /* the node's addresses, after the shots */
 	uint32_t count;
-	struct way *tried[PASS_TRIALS];
-	uint32_t tried_count;
+	struct way ways[PASS_WAYS];
+	struct turn turns[PASS_WAYS];
+	/* Beside the turns. */
+	struct inquiry inquiries[PASS_WAYS];
+	struct knock knocks[PASS_WAYS];
 };
 
 static bool has_fault(const struct way_verdict *verdict)
 {
-	return verdict->carried || verdict->is_astray || verdict->refusing_port;
+	return verdict->carried || verdict->is_astray || way_has_bad_port(verdict);
 }
 
 static uint64_t identity_of(const struct way *way)
 {
 	const uint64_t words[] = {way->service->hash + way->service->checks_first_port,
-				  ring_name(&way->server, sizeof(way->server)), way->entry.port_be, way->entry.forward,
+				  ring_name(&way->server, sizeof(way->server)),
+				  way->entry.port_be,
+				  way->entry.forward,
+				  way->service->port_count,
+				  way->service->checks_by_ping,
 				  ring_name(way->service->targets, sizeof(way->service->targets))};
 
 	return ring_name(words, sizeof(words));
@@ -82,6 +83,17 @@ static uint64_t identity_of(const struct way *way)
 static struct memory *memory_of(const struct pass *pass, const struct way *way)
 {
 	return &pass->watch->memories[way->id];
+}
+
+/* The data plane marks a server for about 2 s. */
+static void note_failed_port(const struct pass *pass, const struct way *way, struct budget *budget)
+{
+	const struct lb_director_state *state = dp_view_tables(pass->node.view)->director.state;
+	const uint32_t tick = (uint32_t)(dp_clock_ns(CLOCK_MONOTONIC_COARSE) >> LB_TICK_SHIFT);
+
+	for (uint32_t i = 0; i < way->service->port_count; i++)
+		if (lb_has_just_failed(state, way->id, htons(way->service->published[i]), tick))
+			budget->failed_port = (uint8_t)(i + 1);
 }
 
 /* It writes only to a memory in use, so that the others need no page. */
@@ -97,10 +109,17 @@ static void add_way(struct pass *pass, uint32_t id)
 	}
 	if (memory->identity != identity_of(way))
 		*memory = (struct memory){.identity = identity_of(way)};
-	way->trusts_check = way->service->checks_first_port;
 	way->mss = memory->mss;
 	way->verdict = memory->verdict;
-	pass->screenings[pass->count++] = (struct screening){.way = way};
+	/* The address has moved, and taken the answers along. */
+	way->verdict.is_astray &= ip_address_is_set(way->as_traffic.to);
+	note_failed_port(pass, way, &memory->budget);
+	pass->turns[pass->count++] =
+	    (struct turn){.way = way,
+			  .budget = &memory->budget,
+			  .allowance = &pass->watch->allowances[ring_name(&way->server, sizeof(way->server)) % ALLOWANCES],
+			  .is_standby = way->service->is_by_arp && !way_is_held(&pass->node, way),
+			  .now_ms = dp_now_ms()};
 }
 
 static void choose_ways(struct pass *pass)
@@ -121,107 +140,49 @@ static void choose_ways(struct pass *pass)
 	}
 }
 
-static void take_screening(struct memory *memory, struct screening *screening)
+/* Services that share a server take turns. */
+static int compare_turns(const void *a, const void *b)
 {
-	struct way *way = screening->way;
+	const uint64_t x = ((const struct turn *)a)->budget->pinged_ms, y = ((const struct turn *)b)->budget->pinged_ms;
 
-	if (screening->is_silent)
-		return;
-	memory->harmless &= screening->lost;
-	if (!(screening->lost & SCREEN_LOST_FULL))
-		way->verdict.carried = 0;
-	if (screening->lost & SCREEN_LOST_TRAFFIC)
-		return;
-	way->verdict.is_astray = false;
-	memory->was_reached |= ip_address_is_set(way->as_traffic.to);
+	return (x > y) - (x < y);
 }
 
-/* Why a way needs a trial, from the weakest reason to the strongest. */
-enum need { NEED_NONE, NEED_RENEWAL, NEED_FIRST_KNOCK, NEED_REVIEW, NEED_VERDICT };
-
-static uint8_t explained_losses(const struct way_verdict *verdict)
+static int ask(struct pass *pass, struct inquiry (*plan)(const struct turn *), void (*take)(const struct turn *, struct inquiry *))
 {
-	return (verdict->carried ? SCREEN_LOST_FULL : 0) | (verdict->is_astray ? SCREEN_LOST_TRAFFIC : 0);
+	struct shooter *shooter = &pass->watch->shooter;
+	int err;
+
+	for (uint32_t i = 0; i < pass->count; i++)
+		pass->inquiries[i] = plan(&pass->turns[i]);
+	err = trial_ask(shooter, &pass->node, pass->inquiries, pass->count);
+	if (err)
+		return err;
+	for (uint32_t i = 0; i < pass->count; i++)
+		take(&pass->turns[i], &pass->inquiries[i]);
+	return trial_conclude(shooter, &pass->node, pass->inquiries, pass->count);
 }
 
-static bool relies_on_trial(const struct memory *memory, const struct screening *screening)
-{
-	struct way without_mss = *screening->way;
-
-	without_mss.mss = 0;
-	return memory->harmless || screening->is_silent || way_size(screening->way) < way_size(&without_mss);
-}
-
-static bool has_unchecked_port(const struct way *way)
-{
-	return way->service->port_count > (way->trusts_check ? 1U : 0U);
-}
-
-static enum need need_of(const struct memory *memory, const struct screening *screening)
-{
-	const struct way *way = screening->way;
-	const bool expects_syns = way->service->is_checked && way->entry.state == LB_SERVER_ACTIVE;
-	const uint64_t trust_ms = expects_syns ? TRUST_CHECKED_MS : TRUST_UNCHECKED_MS;
-
-	if (!screening->is_silent && screening->lost & ~(memory->harmless | explained_losses(&way->verdict)))
-		return NEED_VERDICT;
-	if (way->verdict.refusing_port || (has_fault(&way->verdict) && !memory->serves_clients))
-		return NEED_REVIEW;
-	if (expects_syns && !memory->has_knocked && has_unchecked_port(way))
-		return NEED_FIRST_KNOCK;
-	if (screening->is_silent && !expects_syns)
-		return NEED_NONE;
-	if (relies_on_trial(memory, screening) && dp_now_ms() >= memory->tried_ms + trust_ms)
-		return NEED_RENEWAL;
-	return NEED_NONE;
-}
-
-/* From a random place, so that none waits for ever. */
-static void choose_trials(struct pass *pass)
-{
-	const uint32_t first = arc4random_uniform(pass->count);
-
-	for (enum need need = NEED_VERDICT; need > NEED_NONE; need--) {
-		for (uint32_t i = 0; i < pass->count && pass->tried_count < PASS_TRIALS; i++) {
-			const struct screening *screening = &pass->screenings[(first + i) % pass->count];
-
-			if (need_of(memory_of(pass, screening->way), screening) == need)
-				pass->tried[pass->tried_count++] = screening->way;
-		}
-	}
-}
-
-/* The check covers one port, and perhaps not the traffic's. A server that has failed it has its reason already. */
 static int knock(struct pass *pass)
 {
-	struct way *ways[PASS_TRIALS];
-	uint32_t count = 0;
+	int err;
 
-	for (uint32_t i = 0; i < pass->tried_count; i++) {
-		struct way *way = pass->tried[i];
-		struct memory *memory = memory_of(pass, way);
-		const bool is_first = way->service->is_checked && !memory->has_knocked;
-
-		if (is_first || way->verdict.refusing_port)
-			ways[count++] = way;
-		memory->has_knocked = way->entry.state == LB_SERVER_ACTIVE;
-	}
-	return trial_knock(&pass->watch->shooter, &pass->node, ways, count);
+	for (uint32_t i = 0; i < pass->count; i++)
+		pass->knocks[i] = budget_plan_knock(&pass->turns[i]);
+	err = trial_knock(&pass->watch->shooter, &pass->node, pass->knocks, pass->count);
+	for (uint32_t i = 0; !err && i < pass->count; i++)
+		budget_take_knock(&pass->turns[i], &pass->knocks[i]);
+	return err;
 }
 
-static void take_trial(const struct pass *pass, struct way *way)
+/* The address may have moved during the trial. */
+static bool has_lost_address(struct pass *pass, const struct way *way)
 {
-	const struct screening *screening = &pass->screenings[way - pass->ways];
-	struct memory *memory = memory_of(pass, way);
 	struct way now;
 
-	/* The address may have moved meanwhile, and taken the answers along. */
-	if (way->verdict.is_astray && (!way_find(&pass->node, way->id, &now) || !ip_address_is_set(now.as_traffic.to)))
-		way->verdict.is_astray = false;
-	way->verdict.silent_port = 0;
-	memory->harmless = screening->is_silent ? 0 : screening->lost & (uint8_t)~explained_losses(&way->verdict);
-	memory->was_reached |= way->is_reached;
-	memory->tried_ms = dp_now_ms();
+	if (!pass->is_refreshed)
+		pass->is_refreshed = way_node_refresh(&pass->node, pass->watch->pin_dir);
+	return !way_find(&pass->node, way->id, &now) || !ip_address_is_set(now.as_traffic.to);
 }
 
 /* Clients are better witnesses than a shot. Those from before the first shot count only if none was ever answered. */
@@ -241,10 +202,15 @@ static void ask_clients(const struct pass *pass, const struct way *way, struct m
 	memory->unanswered = now.unanswered;
 }
 
-static void remember(const struct pass *pass, const struct way *way, json_t *faults)
+static void remember(struct pass *pass, struct way *way, json_t *faults)
 {
 	struct memory *memory = memory_of(pass, way);
 
+	memory->was_reached |= way->is_reached;
+	if (way->verdict.is_astray && !memory->verdict.is_astray && has_lost_address(pass, way)) {
+		way->verdict.is_astray = false;
+		memory->budget.unpinged &= (uint8_t)~ASK_TRAFFIC;
+	}
 	if (way->verdict.is_astray)
 		ask_clients(pass, way, memory);
 	else
@@ -266,27 +232,17 @@ static int compare_ids(const void *a, const void *b)
 
 static int try_ways(struct pass *pass, json_t *faults)
 {
-	struct shooter *shooter = &pass->watch->shooter;
 	int err;
 
 	choose_ways(pass);
-	if (!pass->count)
-		return 0;
-	err = trial_screen(shooter, &pass->node, pass->screenings, pass->count);
-	if (err)
-		return err;
-	for (uint32_t i = 0; i < pass->count; i++)
-		take_screening(memory_of(pass, &pass->ways[i]), &pass->screenings[i]);
-	choose_trials(pass);
-	err = trial_judge(shooter, &pass->node, pass->tried, pass->tried_count);
+	qsort(pass->turns, pass->count, sizeof(*pass->turns), compare_turns);
+	err = ask(pass, budget_plan_pings, budget_take_pings);
+	if (!err)
+		err = ask(pass, budget_plan_segments, budget_take_segments);
 	if (!err)
 		err = knock(pass);
 	if (err)
 		return err;
-	if (pass->tried_count && !way_node_refresh(&pass->node, pass->watch->pin_dir))
-		return -EIO;
-	for (uint32_t i = 0; i < pass->tried_count; i++)
-		take_trial(pass, pass->tried[i]);
 	qsort(pass->ways, pass->count, sizeof(*pass->ways), compare_ids);
 	for (uint32_t i = 0; i < pass->count; i++)
 		remember(pass, &pass->ways[i], faults);
@@ -309,20 +265,21 @@ static void publish(struct way_watch *watch, json_t *faults)
 /* A pass that fails, as without CAP_NET_RAW, leaves the faults as they were. */
 static void make_pass(struct way_watch *watch)
 {
-	AUTO_FREE struct way *ways = malloc((TURN_WAYS + FAULTS_MAX) * sizeof(*ways));
-	AUTO_FREE struct screening *screenings = malloc((TURN_WAYS + FAULTS_MAX) * sizeof(*screenings));
+	AUTO_FREE struct pass *pass = malloc(sizeof(*pass));
 	AUTO_JSON json_t *faults = json_array();
-	struct pass pass = {.watch = watch, .ways = ways, .screenings = screenings};
 	int err;
 
-	if (!ways || !screenings || !faults)
+	if (!pass || !faults)
 		return;
-	err = way_node_open(&pass.node, watch->pin_dir, watch->run_dir);
+	pass->watch = watch;
+	pass->is_refreshed = false;
+	pass->count = 0;
+	err = way_node_open(&pass->node, watch->pin_dir, watch->run_dir);
 	if (!err)
-		err = try_ways(&pass, faults);
+		err = try_ways(pass, faults);
 	if (!err || err == -ENOENT)
 		publish(watch, faults);
-	way_node_close(&pass.node);
+	way_node_close(&pass->node);
 	shots_close_taps(&watch->shooter);
 }
 
@@ -351,6 +308,7 @@ static void free_watch(struct way_watch *watch)
 	json_decref(watch->untaken);
 	json_decref(watch->told);
 	free(watch->memories);
+	free(watch->allowances);
 	free(watch);
 }
 
@@ -367,8 +325,9 @@ struct way_watch *way_watch_start(const char *pin_dir, const char *run_dir)
 				    .shooter = {.taps = {-1, -1}, .stop = eventfd(0, EFD_CLOEXEC)},
 				    .lock = PTHREAD_MUTEX_INITIALIZER,
 				    .told = json_array(),
-				    .memories = calloc(LB_SERVERS_MAX, sizeof(*watch->memories))};
-	has_parts = watch->news >= 0 && watch->shooter.stop >= 0 && watch->memories;
+				    .memories = calloc(LB_SERVERS_MAX, sizeof(*watch->memories)),
+				    .allowances = calloc(ALLOWANCES, sizeof(*watch->allowances))};
+	has_parts = watch->news >= 0 && watch->shooter.stop >= 0 && watch->memories && watch->allowances;
 	if (has_parts && !aside_start_thread(&watch->thread, run, watch))
 		return watch;
 	free_watch(watch);

@@ -17,6 +17,11 @@ struct way_verdict {
 	uint16_t refusing_port, silent_port;
 };
 
+static inline bool way_has_bad_port(const struct way_verdict *verdict)
+{
+	return verdict->refusing_port || verdict->silent_port;
+}
+
 struct way {
 	const struct itinerary_service *service;
 	uint32_t id; /* in the tables */
@@ -28,9 +33,9 @@ struct way {
 	 * service's address. `to` is not set if that is no other than the node's own, or its answer would go to another node.
 	 */
 	struct shot as_traffic;
-	uint16_t mss;      /* the server's; 0: not known */
-	bool trusts_check; /* for the port that its check connects to */
-	bool is_reached;   /* a trial's as_traffic was answered */
+	uint16_t mss;           /* the server's; 0: not known */
+	bool is_reached;        /* a trial's as_traffic was answered */
+	bool loses_large_pings; /* although full-size SYNs pass; only trial_judge sets it */
 	struct way_verdict verdict;
 };
 
@@ -63,6 +68,8 @@ uint16_t way_size(const struct way *way);
 void way_tell_mtu(const struct way *way, json_t *faults);
 void way_tell_astray(const struct way_node *node, const struct way *way, json_t *faults);
 void way_tell_ports(const struct way *way, json_t *faults);
+/* The same, of what may be harmless. */
+void way_tell_large_pings(const struct way *way, json_t *doubts);
 
 /* The gateway that a nat server should have. Not set: it is behind a router. */
 struct ip_address way_gateway(const struct way_node *node, const struct way *way);

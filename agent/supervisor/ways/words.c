@@ -87,6 +87,16 @@ void way_tell_mtu(const struct way *way, json_t *faults)
 	     name_of(way).text, way->verdict.carried, way_size(way));
 }
 
+void way_tell_large_pings(const struct way *way, json_t *doubts)
+{
+	if (!way->loses_large_pings)
+		return;
+	tell(way, doubts, "server-mtu", "",
+	     "server %s takes TCP packets of %u bytes, but does not answer pings of that size; a filter for large pings is "
+	     "harmless, but if large responses hang, raise the MTU along the path from the server",
+	     name_of(way).text, way_size(way));
+}
+
 static uint32_t link_of(const struct way_node *node, struct ip_address address)
 {
 	if (ip_address_is6(address))
