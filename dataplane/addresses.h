@@ -44,6 +44,8 @@ struct dp_addresses *dp_addresses_read(const char *pin_dir);
 
 /* Does the way to a server lead over a link on which the node has lost its neighbours? Then a failed check proves nothing. */
 bool dp_addresses_is_cut_off(const char *pin_dir, struct ip_address server);
+/* Has the election lost the default router of that family on this link? Only a node with peers probes it. */
+bool dp_addresses_has_lost_router(const char *pin_dir, bool ipv6, uint32_t ifindex);
 
 enum { DP_HAND_OVER_POLL_MS = 50 };
 /*

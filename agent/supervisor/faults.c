@@ -13,9 +13,9 @@ static bool is_well_formed(const json_t *all)
 	return json_is_array(all);
 }
 
-json_t *faults_read(const char *run_dir)
+static json_t *read_rows(const char *run_dir, const char *name)
 {
-	FILE *file = run_file_open(run_dir ?: DP_RUN_DIR, FAULTS_FILE);
+	FILE *file = run_file_open(run_dir ?: DP_RUN_DIR, name);
 	json_t *all;
 
 	if (!file)
@@ -26,6 +26,16 @@ json_t *faults_read(const char *run_dir)
 		return all;
 	json_decref(all);
 	return json_array();
+}
+
+json_t *faults_read(const char *run_dir)
+{
+	return read_rows(run_dir, FAULTS_FILE);
+}
+
+json_t *doubts_read(const char *run_dir)
+{
+	return read_rows(run_dir, DOUBTS_FILE);
 }
 
 void faults_add(json_t *all, const struct fault *fault)
@@ -42,9 +52,19 @@ static void print(FILE *file, const void *all)
 	fputc('\n', file);
 }
 
-int faults_write(const char *run_dir, const json_t *all, struct error *error)
+static int write_rows(const char *run_dir, const char *name, const json_t *all, struct error *error)
 {
 	if (json_array_size(all))
-		return run_file_write(run_dir, FAULTS_FILE, print, all, error);
-	return run_file_remove(run_dir, FAULTS_FILE, error);
+		return run_file_write(run_dir, name, print, all, error);
+	return run_file_remove(run_dir, name, error);
+}
+
+int faults_write(const char *run_dir, const json_t *all, struct error *error)
+{
+	return write_rows(run_dir, FAULTS_FILE, all, error);
+}
+
+int doubts_write(const char *run_dir, const json_t *all, struct error *error)
+{
+	return write_rows(run_dir, DOUBTS_FILE, all, error);
 }

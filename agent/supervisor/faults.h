@@ -5,7 +5,7 @@
  * The standing faults that a node's daemon knows. The supervisor keeps RUN_DIR/faults current, and removes it while there are none
  * and when it closes. Any thread or process may read it. The file is a JSON array, and each row has all these keys:
  *
- *   check    the kind, as `fairlead doctor` names it: "servers", "address", "server-mtu", "server-port" or "replies"
+ *   check    the kind, as `fairlead doctor` names it: "servers", "address", "router", "server-mtu", "server-port" or "replies"
  *   service  a name, or null
  *   server   ADDRESS or ADDRESS:PORT as in server_row.name, or null
  *   address  a service's address or source, or a floating one, or null
@@ -34,4 +34,14 @@ json_t *faults_read(const char *run_dir);
 void faults_add(json_t *all, const struct fault *fault);
 /* all NULL or empty: removes the file. */
 int faults_write(const char *run_dir, const json_t *all, struct error *error);
+
+/*
+ * RUN_DIR/doubts has such rows for the addresses that may work, of which only `fairlead doctor` warns. Their check is "address", or
+ * says on which answer of the link's neighbours the warning depends.
+ */
+#define DOUBTS_FILE         "doubts"
+#define DOUBT_IF_UNANSWERED "unanswered"
+#define DOUBT_IF_ANSWERED   "answered"
+json_t *doubts_read(const char *run_dir);
+int doubts_write(const char *run_dir, const json_t *all, struct error *error);
 #endif

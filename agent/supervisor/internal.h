@@ -4,6 +4,7 @@
 #include "agent/checks/checks.h"
 #include "agent/resolver/resolver.h"
 #include "agent/supervisor/refusals.h"
+#include "agent/supervisor/routers.h"
 #include "agent/supervisor/supervisor.h"
 #include "agent/supervisor/ways/watch.h"
 #include "dataplane/plan.h"
@@ -27,7 +28,8 @@ struct supervised {
 /* Each json_t is an array of faults.h's rows, or NULL. */
 struct review {
 	struct way_watch *watch; /* from the first server on */
-	json_t *flaws, *ways, *written;
+	json_t *flaws, *doubts, *ways, *routers, *written;
+	struct router_memory router_memories[2];
 	uint64_t due_ms, flaws_due_ms;
 	bool lacks_itinerary; /* its last write has failed */
 };

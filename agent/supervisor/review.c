@@ -24,20 +24,27 @@ static void add_problems(const struct supervisor *s, json_t *faults)
 }
 
 /* service NULL: the address is a floating one. */
-static void add_address(json_t *faults, const struct static_service *service, struct ip_address address, const char *why)
+static void add_address(json_t *faults, const char *check, const struct static_service *service, struct ip_address address,
+			const char *why)
 {
 	const struct ip_address_text at = ip_address_text(address);
 	char text[512];
 
 	snprintf(text, sizeof(text), "%s: %s %s", service ? service->name : "floating", at.text, why);
-	faults_add(faults, &(struct fault){
-			       .check = "address", .service = service ? service->name : NULL, .address = at.text, .text = text});
+	faults_add(faults,
+		   &(struct fault){.check = check, .service = service ? service->name : NULL, .address = at.text, .text = text});
 }
 
-static void add_flaw(void *faults, const struct flaw *flaw)
+static void add_flaw(void *context, const struct flaw *flaw)
 {
-	if (!flaw->may_work)
-		add_address(faults, flaw->service, flaw->address, flaw->why);
+	static const char *const checks[] = {[FLAW_CERTAIN] = "address",
+					     [FLAW_LIKELY] = "address",
+					     [FLAW_IF_UNANSWERED] = DOUBT_IF_UNANSWERED,
+					     [FLAW_IF_ANSWERED] = DOUBT_IF_ANSWERED};
+	const struct review *review = context;
+
+	add_address(flaw->certainty == FLAW_CERTAIN ? review->flaws : review->doubts, checks[flaw->certainty], flaw->service,
+		    flaw->address, flaw->why);
 }
 
 static bool has_flaw(const struct review *review, struct ip_address address)
@@ -58,10 +65,10 @@ static void add_conflict(const struct supervisor *s, const struct dp_address *at
 	snprintf(why, sizeof(why), "is in use by another machine, with the MAC %s; choose a free address, or remove it there",
 		 at->conflict);
 	if (mesh_sources_have(mesh->floating, mesh->floating_count, at->address))
-		add_address(conflicts, NULL, at->address, why);
+		add_address(conflicts, "address", NULL, at->address, why);
 	for (const struct static_service *service = mesh->services; service < mesh->services + mesh->service_count; service++)
 		if (!service->is_reply_only && static_names_address(service, at->address))
-			add_address(conflicts, service, at->address, why);
+			add_address(conflicts, "address", service, at->address, why);
 }
 
 /* The election's probes have found these. An interface of this node is a flaw already. */
@@ -108,41 +115,63 @@ static bool has_row(const json_t *rows, const json_t *row)
 	return false;
 }
 
-/* The other faults are logged where they are found. */
-static void take_ways(struct supervisor *s)
+/* The other faults are logged where they are found. repaired: the line for the end of the last one. */
+static void log_changes(struct supervisor *s, const json_t *before, const json_t *now, const char *repaired)
 {
 	enum { LINES_MAX = 8 };
-	struct review *review = &s->review;
-	json_t *ways = review->watch ? way_watch_take(review->watch) : NULL;
 	size_t lines = 0;
 	struct error warning;
 
-	if (!ways)
-		return;
-	for (size_t i = 0; i < json_array_size(ways) && lines < LINES_MAX; i++) {
-		if (has_row(review->ways, json_array_get(ways, i)))
+	for (size_t i = 0; i < json_array_size(now) && lines < LINES_MAX; i++) {
+		if (has_row(before, json_array_get(now, i)))
 			continue;
-		error_set(&warning, 0, "%s", json_text(json_array_get(ways, i), "text"));
+		error_set(&warning, 0, "%s", json_text(json_array_get(now, i), "text"));
 		supervisor_warn(s, &warning);
 		lines++;
 	}
-	if (json_array_size(review->ways) && !json_array_size(ways))
-		supervisor_log(s, "the ways to all servers work again");
+	if (json_array_size(before) && !json_array_size(now))
+		supervisor_log(s, repaired);
+}
+
+static void take_ways(struct supervisor *s)
+{
+	struct review *review = &s->review;
+	json_t *ways = review->watch ? way_watch_take(review->watch) : NULL;
+
+	if (!ways)
+		return;
+	log_changes(s, review->ways, ways, "the ways to all servers work again");
 	json_decref(review->ways);
 	review->ways = ways;
 	review->due_ms = 0;
 }
 
+static void review_routers(struct supervisor *s)
+{
+	struct review *review = &s->review;
+	json_t *routers = json_array();
+
+	routers_review(review->router_memories, s->mesh, s->options.pin_dir, routers);
+	log_changes(s, review->routers, routers, "the default route has no fault any more");
+	json_decref(review->routers);
+	review->routers = routers;
+}
+
 static void find_flaws_if_due(struct supervisor *s)
 {
 	struct review *review = &s->review;
+	AUTO_JSON json_t *old_doubts = NULL;
 
 	if (dp_now_ms() < review->flaws_due_ms)
 		return;
 	review->flaws_due_ms = dp_now_ms() + FLAWS_MS;
 	json_decref(review->flaws);
 	review->flaws = json_array();
-	flaws_find(s->mesh, s->options.host, 0, s->mesh->service_count, add_flaw, review->flaws);
+	old_doubts = review->doubts;
+	review->doubts = json_array();
+	flaws_find(s->mesh, s->options.host, 0, s->mesh->service_count, add_flaw, review);
+	if (!json_equal(review->doubts, old_doubts) && doubts_write(s->options.run_dir, review->doubts, NULL))
+		json_decref(steal_ptr(&review->doubts));
 }
 
 void supervisor_review(struct supervisor *s)
@@ -157,6 +186,7 @@ void supervisor_review(struct supervisor *s)
 	conflicts = find_conflicts(s);
 	for (uint32_t i = 0; i < s->mesh->service_count; i++)
 		report_conflicts(&s->services[i], s->mesh->services[i].name, conflicts);
+	add_rows(faults, review->routers);
 	add_rows(faults, review->flaws);
 	add_rows(faults, conflicts);
 	add_problems(s, faults);
@@ -216,6 +246,7 @@ void review_work(struct supervisor *s)
 		review_follow(s);
 	if (!review->watch && !s->options.no_probes && mesh_has_servers(s->mesh))
 		start_watch(s);
+	review_routers(s);
 	supervisor_review(s);
 }
 
@@ -226,7 +257,11 @@ void review_close(struct supervisor *s)
 	way_watch_stop(review->watch);
 	if (review->written)
 		(void)faults_write(s->options.run_dir, NULL, NULL);
+	if (review->doubts)
+		(void)doubts_write(s->options.run_dir, NULL, NULL);
 	json_decref(review->flaws);
+	json_decref(review->doubts);
+	json_decref(review->routers);
 	json_decref(review->ways);
 	json_decref(review->written);
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: BSD-2-Clause
-/* Tells the health checks what the election knows about the node's links. */
+/* Tells the health checks and the supervisor what the election knows about the node's links. */
 #include "dataplane/addresses.h"
 #include "dataplane/announce/pinned.h"
 #include "dataplane/machine/neighbours.h"
@@ -49,4 +49,16 @@ bool dp_addresses_is_cut_off(const char *pin_dir, struct ip_address server)
 	pinned_announce_unmap(tables[0]);
 	pinned_announce_unmap(tables[1]);
 	return is_cut_off;
+}
+
+bool dp_addresses_has_lost_router(const char *pin_dir, bool ipv6, uint32_t ifindex)
+{
+	const struct pinned_announce pinned = pinned_announce_map(pin_dir, ipv6);
+	bool has_lost = false;
+
+	for (uint32_t i = 0; pinned.table && i < pinned.table->count; i++)
+		if (pinned.table->entries[i].ifindex == ifindex && pinned.table->entries[i].has_lost_router)
+			has_lost = true;
+	pinned_announce_unmap(pinned);
+	return has_lost;
 }

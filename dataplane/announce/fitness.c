@@ -125,6 +125,7 @@ void fitness_consult_election(struct family *a, const struct family *partner, st
 	for (uint32_t i = 0; i < a->table->count; i++) {
 		a->addresses[i].exports = election_exports(e, i, a->table->entries[i].routes & ROUTE_EXPORTED);
 		a->addresses[i].has_no_witness = e->addresses[i].link && witness_has_lost_all(e->addresses[i].link);
+		a->table->entries[i].has_lost_router = e->addresses[i].link && witness_has_lost_router(e->addresses[i].link);
 	}
 	a->is_behind = e->is_behind;
 	a->is_in_doubt = e->is_in_doubt;

@@ -152,14 +152,34 @@ static bool is_unannounced(const struct search *search, const struct use *use)
 	return subnets_role(search->interfaces, use->address) == SUBNET_HOST && !failover_floats(search->mesh, use->address);
 }
 
+/* An address that a node has on lo for anycast is on no link. */
+static bool is_routed_on_link(const struct search *search, const struct use *use)
+{
+	if (use->announce != BALANCING_ANNOUNCE_ROUTE)
+		return false;
+	if (ip_address_is6(use->address))
+		return subnets_find6(search->interfaces, &use->address.in6).ifindex;
+	return subnets_find(search->interfaces, ip_address_to4(use->address).s_addr).ifindex;
+}
+
 static struct flaw judge(const struct search *search, const struct use *use)
 {
 	struct flaw flaw = {.service = use->service, .key = use->key, .address = use->address, .why = flaw_of(search, use)};
 
-	if (!flaw.why && is_unannounced(search, use)) {
+	if (flaw.why)
+		return flaw;
+	if (is_unannounced(search, use)) {
 		flaw.why = "is on the nodes' subnet, but no node has or announces it; "
 			   "set \"announce\": \"arp\", or list it in \"vips\" if keepalived or a router brings it";
-		flaw.may_work = true;
+		flaw.certainty = FLAW_IF_UNANSWERED;
+	} else if (is_routed_on_link(search, use) && is_a_nodes(search, use->address)) {
+		flaw.why =
+		    "is a node's own address, so a route to another node would cut that one off" CHOOSE " outside their subnet";
+		flaw.certainty = FLAW_LIKELY;
+	} else if (is_routed_on_link(search, use)) {
+		flaw.why = "is on the nodes' subnet, where neighbours ignore a route, and another machine may have it" CHOOSE
+			   " outside that subnet, or use \"announce\": \"arp\"";
+		flaw.certainty = FLAW_IF_ANSWERED;
 	}
 	return flaw;
 }

@@ -7,12 +7,20 @@
  */
 #include "dataplane/library/host.h"
 
+/* Any but the first may work, because a router may know better. */
+enum flaw_certainty {
+	FLAW_CERTAIN,
+	FLAW_LIKELY,
+	FLAW_IF_UNANSWERED, /* no neighbour answers for the address */
+	FLAW_IF_ANSWERED,
+};
+
 struct flaw {
 	const struct static_service *service; /* NULL: the address is a floating one */
 	const char *key;                      /* "addresses", "sources" or "floating" */
 	struct ip_address address;
 	const char *why; /* continues the address, and ends with the cure */
-	bool may_work;   /* a router may know better */
+	enum flaw_certainty certainty;
 };
 
 static inline uint32_t mesh_address_count(const struct static_service *service)

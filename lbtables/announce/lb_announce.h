@@ -60,14 +60,15 @@ struct lb_announced {
 	uint8_t is_local; /* an interface of this node has the address, so the kernel answers for it */
 	uint8_t unserved; /* the address's services for which this node has no backend, plus standing.h's penalties */
 	uint16_t digest;  /* of a holder */
-	/* The kernel writes the rest, but for is_cut_off. */
+	/* The kernel writes the rest, but for is_cut_off and has_lost_router. */
 	uint32_t challenges; /* claims of other nodes that lost against this node's */
 	uint32_t holder_vtep_be, holder_term;
 	uint8_t holder_readiness, holder_unserved;
 	uint16_t holder_digest;
 	uint8_t holder_has_other_key;
-	uint8_t is_cut_off; /* this node's link loses frames, so a failed check says nothing about a server there */
-	uint16_t spare;
+	uint8_t is_cut_off;      /* this node's link loses frames, so a failed check says nothing about a server there */
+	uint8_t has_lost_router; /* the default router is on that link, and has stopped answering */
+	uint8_t spare;
 	uint64_t holder_mac, holder_ms;
 	uint64_t foreign_mac, foreign_ms;
 };

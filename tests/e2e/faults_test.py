@@ -275,6 +275,47 @@ class NamingTest(Cluster, unittest.TestCase):
             self.wait_standing(holder, "replies", f"but not the source {self.address}")
 
 
+class SiteTest(Cluster, unittest.TestCase):
+    def test_router_dies(self):
+        holder = self.serving_node()
+        self.assert_stays_sound()
+        self.lab.switch.link_set(self.lab.router.name, False)
+        self.addCleanup(self.lab.switch.link_set, self.lab.router.name, True)
+        row = self.wait_standing(holder, "router", f"default router {self.lab.router.ip} does not answer")
+        self.assertIsNone(row["service"])
+        self.assertIn(row["text"], holder.engine.log(0))
+        self.only_fault(holder, "router", re.escape(row["text"]))
+
+    def test_default_route_goes(self):
+        self.assert_stays_sound()
+        for host in self.lab.hosts:
+            self.change(host, "ip route delete default", f"ip route replace default via {self.lab.router.ip}")
+        for host in self.lab.hosts:
+            self.wait_standing(host, "router", "default route for IPv4 has gone")
+            host.run(self.only_fault(host, "router", "has gone")["cure"])
+        self.wait_sound()
+
+    def test_hole_at_the_nodes_own_port(self):
+        host = self.serving_node()
+        self.change(self.lab.switch, f"ip link set {host.name} mtu 1300", f"ip link set {host.name} mtu 1500")
+        found = [found for found in findings(host, "fault") if found["check"].endswith("-mtu")]
+        self.assertEqual([each["check"] for each in found], ["path-mtu"])
+        self.assertRegex(found[0]["message"], "carries only 1300 bytes.* its own link")
+
+    def test_addresses_that_may_not_work(self):
+        self.add(self.one, "address", "10.99.0.77/24 dev eth0")
+        cases = (("10.99.0.222", None, "no node has or announces it", True), ("10.99.0.77", None, "no node has or announces it", False),
+                 ("10.99.0.77", "route", "another machine may have it", True), (self.lab.host(2).ip, "route", "a node's own", True))
+        for address, announce, words, is_warned in cases:
+            with self.subTest(address=address, announce=announce):
+                odd = self.web(name="odd", addresses=[address], announce=announce, sources=None, ports=[{"published": 8080, "target": HTTP}])
+                self.assertRegex(self.apply({"services": [self.web(), odd]}), f"warning: .*{address} is .*{words}")
+                wait_for(lambda: re.search(f"{address} is .*{words}", self.node.run("cat /run/fairlead/doubts", check=False).stdout),
+                         WAIT_S, "the daemon has the doubt")
+                found = [found["level"] for found in findings(self.node, "fault", "warning") if found["check"] == "address"]
+                self.assertEqual(found, ["warning"] if is_warned else [])
+
+
 class BudgetTest(Cluster, unittest.TestCase):
     """Each test has a server's address of its own, of which the daemons know nothing yet. A check's SYNs have options."""
     SPAN_S = 30
@@ -388,13 +429,19 @@ class StaticTest(Faults, Example, unittest.TestCase):
             self.assertEqual((found["level"], found["cure"]), ("warning", None))
             self.assertRegex(found["message"], f"server {one} .* does not answer pings of that size")
 
-    def test_server_is_not_probed_on_request(self):
-        def restart(*arguments):
-            self.node.kill_daemon(signal.SIGTERM)
-            self.node.start_daemon(self.mesh, arguments, START_S)
+    def restart(self, *arguments):
+        self.node.kill_daemon(signal.SIGTERM)
+        self.node.start_daemon(self.mesh, arguments, START_S)
 
-        self.addCleanup(restart)
-        restart("--no-probes")
+    def test_sound_without_a_default_route(self):
+        self.change(self.node, "ip route delete default", f"ip route replace default via {self.lab.router.ip}")
+        self.restart()
+        self.assert_stays_sound()
+        self.assertEqual([found["level"] for found in findings(self.node, "ok", "warning", "fault") if found["check"] == "router"], ["ok"])
+
+    def test_server_is_not_probed_on_request(self):
+        self.addCleanup(self.restart)
+        self.restart("--no-probes")
         with self.narrowed(self.one), self.filtered(self.one, "meta l4proto tcp counter; " + self.pings() + " counter"):
             self.assert_stays_sound()
             self.assertEqual(counters(self.one), [0, 0])

@@ -251,6 +251,8 @@ int doctor_main(const char *pin_dir, const char *run_dir, bool json)
 		facts_of_servers(&facts, view, names, run_dir);
 	if (view)
 		facts_of_ways(&facts, pin_dir, run_dir);
+	if (view)
+		facts_of_neighbours(&facts, run_dir);
 	if (counts)
 		end_traffic(&facts, view, &before);
 	dp_view_close(view);

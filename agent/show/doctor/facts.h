@@ -80,7 +80,8 @@ struct handshake_facts {
 /* The servers on other machines that are meant to serve. */
 struct way_facts {
 	uint32_t count, tried, left_to_holder;
-	int error; /* of the probes */
+	int error;            /* of the probes */
+	uint32_t common_hole; /* what the paths to all servers and nodes carry, if each drops longer packets; else 0 */
 };
 
 /* The kernel's neighbour table of one family. */
@@ -136,6 +137,7 @@ struct facts {
 	/* The uplink; without a data plane, the interface of the default route. "": none. */
 	char uplink[IF_NAMESIZE];
 	uint32_t mtu;
+	bool no_default_route; /* for IPv4 */
 	bool is_vlan, no_carrier, forwarding_off, strict_rp_filter;
 	struct nic_facts nics[FACTS_NICS_MAX];
 	size_t nic_count;
@@ -150,7 +152,7 @@ struct facts {
 	struct handshake_facts *handshakes; /* by server id */
 	struct neighbour_facts neighbours, neighbours6;
 	struct way_facts ways;
-	/* Rows as in agent/supervisor/faults.h, which the caller frees. Clients have contradicted the doubts, and a risk may be harmless. */
+	/* Rows of agent/supervisor/faults.h, which the caller frees. Clients have contradicted a doubt. A risk may be harmless. */
 	json_t *faults, *doubts, *risks;
 
 	struct ipv6_facts ipv6;
@@ -177,6 +179,8 @@ void facts_of_paths(struct facts *facts, struct ip_address source);
 void facts_of_servers(struct facts *facts, const struct dp_view *view, const struct names *names, const char *run_dir);
 /* After that: tries the ways to them, and adds the faults that the daemon knows. Takes about 10 s at most. */
 void facts_of_ways(struct facts *facts, const char *pin_dir, const char *run_dir);
+/* After that: whether a default route exists, and the daemon's doubts about addresses that the neighbours bear out. Takes 1 s. */
+void facts_of_neighbours(struct facts *facts, const char *run_dir);
 /* Settings that someone has made and that have no effect. */
 void facts_of_settings(struct facts *facts, const struct lb_tables *tables, const char *run_dir);
 /* After facts_of_uplink. names may be NULL. */

@@ -95,6 +95,8 @@ static void judge_tunnel(json_t *all, const struct facts *f, const struct peer_f
 
 static void judge_mtu(json_t *all, const struct facts *f, const struct peer_facts *peer, const struct peer_text *text)
 {
+	if (f->ways.common_hole)
+		return;
 	if (peer->carried_mtu) {
 		findings_add(all, FINDING_FAULT, "path-mtu",
 			     "the path to %s carries %u bytes and the tunnel sends %u, so large transfers hang; apply "

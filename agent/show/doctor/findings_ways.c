@@ -35,11 +35,37 @@ static void say_all(json_t *all, const json_t *faults, const char *level, const 
 				     json_integer_value(count) - FINDINGS_NAMED_MAX);
 }
 
+static void judge_own_link(json_t *all, const struct facts *f)
+{
+	if (!f->ways.common_hole)
+		return;
+	findings_add(
+	    all, FINDING_FAULT, "path-mtu",
+	    "every path from this node carries only %u bytes, so large transfers hang, and its own link is the likely cause; "
+	    "raise the MTU of the switch port of %s to %u",
+	    f->ways.common_hole, f->uplink, f->mtu);
+	findings_cure(all, "ip link set dev %s mtu %u   # if the port cannot be changed", f->uplink, f->ways.common_hole);
+}
+
+/* The daemon lists a route that has gone as a fault. */
+static void remark_on_route(json_t *all, const struct facts *f)
+{
+	for (size_t i = 0; i < json_array_size(f->faults); i++)
+		if (!strcmp(json_text(json_array_get(f->faults, i), "check"), "router"))
+			return;
+	if (f->no_default_route && !f->no_carrier)
+		findings_add(all, FINDING_OK, "router",
+			     "this node has no default route for IPv4, so it serves only the clients that its other routes cover");
+}
+
 void findings_of_ways(json_t *all, const struct facts *f)
 {
-	const size_t before = json_array_size(all);
 	const struct way_facts *ways = &f->ways;
+	size_t before;
 
+	remark_on_route(all, f);
+	before = json_array_size(all);
+	judge_own_link(all, f);
 	say_all(all, f->faults, FINDING_FAULT, "");
 	say_all(all, f->doubts, FINDING_WARNING, " (a probe says so, but earlier clients were served)");
 	say_all(all, f->risks, FINDING_WARNING, "");
