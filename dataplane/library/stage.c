@@ -154,7 +154,9 @@ static void *copy_of(const void *items, size_t count, size_t size)
 {
 	void *copy = calloc(count + 1, size);
 
-	return copy ? memcpy(copy, items, count * size) : NULL;
+	if (copy && count)
+		memcpy(copy, items, count * size);
+	return copy;
 }
 
 /* Gives the service arrays of its own, with the same contents. */
