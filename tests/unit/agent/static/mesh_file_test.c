@@ -188,6 +188,7 @@ static void loads_files(void **state)
 	struct error error = {0};
 	char path[64], *json = quoted(full);
 	int fd;
+	FILE *file;
 
 	(void)state;
 	in_folder(path, "mesh.json");
@@ -208,8 +209,12 @@ static void loads_files(void **state)
 	assert_int_equal(mesh_load(path, NULL, NULL, &mesh, &error), -EFBIG);
 	assert_non_null(strstr(error.message, "mesh.json: is larger than 64 MiB, the most"));
 	/* One as large as can be is read. */
-	assert_return_code(truncate(path, MESH_FILE_BYTES_MAX), errno);
-	assert_int_equal(mesh_load(path, NULL, NULL, &mesh, &error), -EINVAL);
+	file = fopen(path, "we");
+	assert_non_null(file);
+	assert_int_equal(fprintf(file, "%-*s", (int)MESH_FILE_BYTES_MAX, json), MESH_FILE_BYTES_MAX);
+	assert_int_equal(fclose(file), 0);
+	assert_int_equal(mesh_load(path, NULL, NULL, &mesh, &error), 0);
+	mesh_free(mesh);
 	unlink(path);
 	free(json);
 }
