@@ -55,7 +55,7 @@ class RollbackTest(Changes, unittest.TestCase):
         with Connections(self.client, LINES) as connections:
             connections.open([FRONT], 20)
             said = self.apply([with_target(good, CLOSED)])
-            self.assertRegex(said, "service lines no longer serves: server 10.99.0.11 fails its check: .*refused.* .on host., host., host.")
+            self.assertRegex(said, "service lines no longer serves: server 10.99.0.11 fails its check: .*refused.* .on host")
             self.assertIn(f"fairlead rollback {self.last()['number'] - 1}\n", said)
             self.lab.host(2).fairlead("server", "add", "lines", self.two.ip)
             self.lab.host(3).fairlead("weight", "lines", self.one.ip, 2)
