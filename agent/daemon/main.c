@@ -312,6 +312,7 @@ static int open_surveys(struct program *program, struct error *error)
 									 .run_dir = s->run_dir,
 									 .state_dir = program->director_state,
 									 .check_commands = s->check_commands,
+									 .no_probes = s->no_probes,
 									 .list_ports = node_list_ports,
 									 .log = said_line,
 									 .answer = node_survey,

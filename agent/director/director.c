@@ -180,6 +180,7 @@ static int open_supervisor(struct director *d)
 						   .overrides_dir = d->own_dir,
 						   .told = &d->told,
 						   .check_commands = d->setup.check_commands,
+						   .no_probes = d->setup.no_probes,
 						   .log = log_line,
 						   .context = d};
 	int err = kept_file_restore(d->own_dir, d->setup.state_dir, OVERRIDES_FILE);

@@ -147,7 +147,7 @@ LONGER = (
     "e2e/growth_peers_test.PairTest",  # ClusterTest, unit test growth
     "e2e/growth_peers_test.ReturnTest",  # upgrade_test
     "e2e/growth_peers_test.UpgradedClusterTest",  # ClusterTest, upgrade_test
-    *(f"e2e/faults_test.{name}Test" for name in ("Cures", "CuresDpdk", "Naming", "*Ipv6", "ManyServers")),  # StaticTest, server_views_test
+    *(f"e2e/faults_test.{name}Test" for name in ("Budget", "Cures", "CuresDpdk", "Naming", "Site", "*Ipv6", "ManyServers")),  # StaticTest, server_views_test
     *(f"e2e/faults_test.StaticTest.test_{name}_*" for name in ("narrow", "random", "seeded", "server", "sound", "tunnel")),  # test_holes
     "e2e/in_force_test",  # site_faults_test
     "e2e/ipv6_nodes_test.ClusterTest",  # StaticPairTest
