@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /* Each service as all of its directors see it. */
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
@@ -21,9 +22,10 @@ struct merging {
 	enum status_level level;
 };
 
+/* It is bounded, so that no report makes a sum overflow. */
 static json_int_t count_of(const json_t *view, const char *key)
 {
-	return json_number_or(view, key, 0);
+	return MIN(MAX(json_number_or(view, key, 0), 0), (json_int_t)UINT32_MAX);
 }
 
 static bool is_more_telling(const json_t *view, const json_t *than)
