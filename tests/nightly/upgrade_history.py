@@ -37,6 +37,8 @@ def play(lab, before):
     stored = ask(first, "GET", "mesh")
     restart(third, BUILD)
     expect("the earlier build's state", ask(third, "GET", "mesh"), stored)
+    wait_for(lambda: ask(third, "GET", "status")["level"] == "ok", SETTLE_S, "the status is green beside earlier nodes")
+    expect("the nodes' status", [node["state"] for node in ask(third, "GET", "status")["nodes"]], ["older", "older", "ready"])
     expect("the answer to a verified apply", third.engine.ask("PUT", "/fairlead/mesh?verify", file("web", 8000, 81), SETTLE_S)[0], 409)
     ask(third, "PUT", "mesh", file("web", 8000, 81))
     ask(third, "PUT", f"services/web/servers/{two.ip}", {})
