@@ -236,6 +236,11 @@ class FaultsTest(Cluster, unittest.TestCase):
                          self.standby)
         self.notice("critical", "knows no leader", "carrier", host=self.holder)
 
+    def test_cable_of_the_router(self):
+        self.lab.switch.link_set(self.router.name, False)
+        self.addCleanup(self.lab.switch.link_set, self.router.name, True)
+        self.notice("warning", "router", self.router.ip)
+
     def test_daemon_of_a_standby_is_killed(self):
         self.kill_daemon(self.standby)
         self.notice("warning", f"node {self.standby.name}: its daemon does not answer", host=self.holder)
