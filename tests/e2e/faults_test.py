@@ -470,11 +470,16 @@ class StaticTest(Faults, Example, unittest.TestCase):
                     self.one.run("tc qdisc delete dev eth0 clsact")
 
     def test_seeded_history(self):
+        self.play_history(int(os.environ.get("FL_SEED") or random.getrandbits(32)))
+
+    def test_seeded_hole_that_returns_right_after_its_repair(self):
+        self.play_history(1114048918)
+
+    def play_history(self, seed):
         """
         Each step changes one condition of a server. The model lists the servers behind a hole that their MSS does not avoid.
         The daemon may take minutes where pings do not tell, so it is held to the model only for the last server.
         """
-        seed = int(os.environ.get("FL_SEED") or random.getrandbits(32))
         print(f"FL_SEED={seed}")
         chance, active, watched = random.Random(seed), {}, self.farm.servers[-1]
         conditions = {"hole": lambda server: switch.dropping(self.lab, switch.between(None, server.name, switch.LARGE)),

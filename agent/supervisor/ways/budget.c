@@ -179,9 +179,15 @@ struct inquiry budget_plan_segments(const struct turn *turn)
 	return inquiry;
 }
 
-/* A renewal raises a suspicion, as pings do. */
+/*
+ * A renewal raises a suspicion, as pings do. After a repair the pings start afresh, or a fault that returns before their next turn
+ * would pass for a filter that drops only them.
+ */
 void budget_take_segments(const struct turn *turn, struct inquiry *inquiry)
 {
+	const uint8_t repaired = inquiry->passed & faulty_questions(turn->way);
+
+	turn->budget->unpinged &= (uint8_t)~repaired;
 	if (inquiry->uses_source)
 		return;
 	turn->budget->suspected |= inquiry->failed;
