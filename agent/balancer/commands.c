@@ -239,7 +239,9 @@ static int find_difference(const struct cli *cli, json_t **lines, struct error *
 	if (control_ask(cli->run_dir, (const char *[]){"node"}, 1, &node))
 		return error_set(error, node.code, "%s", node.message);
 	text = json_dumps(file, JSON_ENCODE_ANY);
-	if (mesh_parse(text ?: "", strlen(text ?: ""), path, *node.message ? node.message : NULL, NULL, &mesh, error))
+	if (!text)
+		return error_set(error, -ENOMEM, "out of memory");
+	if (mesh_parse(text, strlen(text), path, *node.message ? node.message : NULL, NULL, &mesh, error))
 		return error->code;
 	overrides_apply(&overrides, mesh);
 	mesh_free(mesh);

@@ -339,7 +339,7 @@ json_t *status_sum_up(json_t *site, enum status_detail detail)
 {
 	AUTO_JSON json_t *reporters = json_array(), *problems = json_array();
 	AUTO_JSON json_t *members = NULL, *addresses = NULL, *nodes = NULL, *services = NULL, *ordered = NULL;
-	struct summing s = {.site = site, .detail = detail, .reporters = reporters, .problems = problems};
+	struct summing s = {.site = site, .reporters = reporters, .problems = problems};
 	enum status_level level = STATUS_OK;
 	json_t *member, *address;
 	size_t i;

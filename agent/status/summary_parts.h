@@ -8,7 +8,6 @@
 
 struct summing {
 	json_t *site;
-	enum status_detail detail;
 	json_t *reporters; /* the members that have a report */
 	bool is_whole;     /* all have */
 	json_t *problems;

@@ -114,6 +114,11 @@ void manager_gone(struct manager *manager, struct link *link);
 bool manager_leads(const struct manager *manager); /* its founding, if any, is applied */
 /* Where the leader's cluster port is, "HOST:PORT"; NULL: nobody known to lead, or it is us. */
 const char *manager_leader_address(const struct manager *manager);
+/* Takes NULL. */
+static inline bool manager_knows_leader(const struct manager *manager)
+{
+	return manager && (manager_leads(manager) || manager_leader_address(manager));
+}
 /* Of entries that this manager proposed to raft, as leader. */
 const struct histogram *manager_commit_times(const struct manager *manager);
 struct raft_node *manager_raft(struct manager *manager);

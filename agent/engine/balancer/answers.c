@@ -8,6 +8,7 @@
 #include "agent/static/field.h"
 #include "control/base/json_auto.h"
 #include "control/scheduler/constraint.h"
+#include "control/store/older_nodes.h"
 #include "dataplane/library/position.h"
 
 #define FOR_EACH_NODE(view, i, node) for (store_iterate(view, STORE_NODE, &(i)); ((node) = store_next(&(i)));)
@@ -17,11 +18,6 @@ bool answers_are_due_from(const Fl__Node *node)
 	if (!node->description || node->description->balancing_level < BALANCING_SERVERS_LEVEL)
 		return false;
 	return node->status && node->status->state != FL__NODE_STATUS__STATE__DOWN;
-}
-
-static const char *name_of(const Fl__Node *node)
-{
-	return node->description && node->description->hostname ? node->description->hostname : node->id;
 }
 
 static json_t *said_of(const json_t *answers, const Fl__Node *node, const char *service)
@@ -38,9 +34,9 @@ static void note(json_t *notes, const char *text, const Fl__Node *node)
 		return;
 	others = json_text(notes, text);
 	if (others)
-		json_object_set_new(notes, text, json_sprintf("%s, %s", others, name_of(node)));
+		json_object_set_new(notes, text, json_sprintf("%s, %s", others, node_name_of(node)));
 	else
-		json_object_set_new(notes, text, json_string(name_of(node)));
+		json_object_set_new(notes, text, json_string(node_name_of(node)));
 }
 
 static void warn(json_t *notes, struct change *change)
@@ -112,7 +108,7 @@ int answers_judge(const struct store_view *view, json_t *answers, struct change 
 			take_remarks(&judgement, index, said, node);
 		}
 		if (refuser && !is_taken)
-			return error_set(&change->error, -EINVAL, "%s (on %s)", judgement.last.message, name_of(refuser));
+			return error_set(&change->error, -EINVAL, "%s (on %s)", judgement.last.message, node_name_of(refuser));
 	}
 	warn(notes, change);
 	return 0;
@@ -149,8 +145,8 @@ json_t *answers_nodes(const struct store_view *view, json_t *answers, struct cha
 		const json_t *answer = json_object_get(answers, node->id);
 		const char *failure = json_text(answer, "failure");
 
-		json_array_append_new(nodes, json_pack("{ss ss ss*}", "node", name_of(node), "state", state_of_change(node, answer),
-						       "reason", failure));
+		json_array_append_new(nodes, json_pack("{ss ss ss*}", "node", node_name_of(node), "state",
+						       state_of_change(node, answer), "reason", failure));
 		if (change->file_name)
 			note(notes, json_text(answer, "warning"), node);
 		json_object_foreach (change->touched, service, position)
@@ -220,12 +216,12 @@ int answers_confirm(const struct store_view *view, json_t *answers, struct chang
 		if (!serves_change(view, answers, node, change, &held) || serving_has_rejoined(view, answers, node))
 			continue;
 		if (failure)
-			return error_set(&change->error, -ETIMEDOUT, NOT_APPLIED "%s", name_of(node), failure);
+			return error_set(&change->error, -ETIMEDOUT, NOT_APPLIED "%s", node_name_of(node), failure);
 		if (held)
 			return error_set(&change->error, -ETIMEDOUT, NOT_APPLIED "it does not answer, and holds %s" CURE,
-					 name_of(node), held);
+					 node_name_of(node), held);
 		return error_set(&change->error, -ETIMEDOUT, NOT_APPLIED "it does not answer, and still forwards" CURE,
-				 name_of(node));
+				 node_name_of(node));
 	}
 	return confirm_holders(view, answers, change);
 }
@@ -294,7 +290,7 @@ static void add_director(const struct store_view *view, json_t *rows, json_t *an
 		add_count(row, "connections", more, copies);
 		add_count(row, "uses", json_number_or(from, "uses", more), copies); /* an earlier release tells none */
 		json_array_append_new(json_object_get(row, "directors"),
-				      json_pack("{ss sb ss sI sI ss*}", "node", name_of(node), "up", is_up, "state", state,
+				      json_pack("{ss sb ss sI sI ss*}", "node", node_name_of(node), "up", is_up, "state", state,
 						"weight", json_number_or(from, "weight", 0), "connections", more, "reason",
 						reason));
 	}

@@ -166,11 +166,6 @@ static bool has_pools(const struct store_view *view)
 	return false;
 }
 
-static bool knows_leader(const struct manager *manager)
-{
-	return manager && (manager_leads(manager) || manager_leader_address(manager));
-}
-
 /* `fairlead backends` asks this, so it waits for no election, and in a cluster without servers for no node. */
 static void get_servers(struct api_request *request, void *api)
 {
@@ -179,7 +174,7 @@ static void get_servers(struct api_request *request, void *api)
 
 	if (!job)
 		return;
-	if (job_lacks_leader(job, knows_leader(manager) ? 0 : -ENOLINK))
+	if (job_lacks_leader(job, manager_knows_leader(manager) ? 0 : -ENOLINK))
 		return;
 	if (job->change.service || has_pools(manager_view(manager)))
 		job_survey_servers(job, manager_view(manager));

@@ -347,9 +347,14 @@ static void name_command(const struct denial *d)
 	struct change *c = d->change;
 	const bool adds = json_object_size(d->added);
 	const size_t count = json_object_size(d->added) + json_object_size(d->removed);
+	const char *command = adds ? "deny" : "deny --remove";
+	const char *first = json_object_iter_key(json_object_iter(adds ? d->added : d->removed));
+	const char *more = count > 1 ? ",..." : "";
 
-	change_name(c, "deny %s%s%s%s%s", adds ? "" : "--remove ", c->service ?: "", c->service ? " " : "",
-		    json_object_iter_key(json_object_iter(adds ? d->added : d->removed)), count > 1 ? ",..." : "");
+	if (c->service)
+		change_name(c, "%s %s %s%s", command, c->service, first, more);
+	else
+		change_name(c, "%s %s%s", command, first, more);
 }
 
 static int note_intents(struct change *c, json_t *clients, const char *value)

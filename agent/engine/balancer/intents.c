@@ -260,14 +260,23 @@ static const char *verb_of(const struct intent *intent)
 	return is_kind(intent, "server") ? "server rm" : "weight";
 }
 
+/* As a user would type it. */
+static void print_command(const struct intent *intent, char *text, size_t size)
+{
+	if (!strcmp(intent->service, ALL_SERVICES))
+		snprintf(text, size, "%s %s", verb_of(intent), intent->subject);
+	else
+		snprintf(text, size, "%s %s %s", verb_of(intent), intent->service, intent->subject);
+	if (is_kind(intent, "weight"))
+		snprintf(text + strlen(text), size - strlen(text), " %s", intent->value);
+}
+
 /* NULL: it holds. */
 static json_t *describe_loss(const struct intent *intent)
 {
-	const bool is_for_all = !strcmp(intent->service, ALL_SERVICES), weighs = is_kind(intent, "weight");
 	char command[sizeof(*intent)];
 
-	snprintf(command, sizeof(command), "%s %s%s%s%s%s", verb_of(intent), is_for_all ? "" : intent->service,
-		 is_for_all ? "" : " ", intent->subject, weighs ? " " : "", weighs ? intent->value : "");
+	print_command(intent, command, sizeof(command));
 	if (intent->refuser && is_kind(intent, "deny"))
 		return json_sprintf("service %s: `%s` is not carried over, because its deny list is full", intent->refuser,
 				    command);

@@ -6,6 +6,7 @@
 #include "control/base/json_auto.h"
 #include "control/base/nanoseconds.h"
 #include "control/engine/cluster/service_show.h"
+#include "control/store/older_nodes.h"
 #include "control/store/servers.h"
 
 /* After a change of a service, until the nodes should have it, and until its tasks should run. */
@@ -56,7 +57,7 @@ static void add_answer(json_t *member, const char *text)
 static json_t *member_of(const struct site_survey *survey, const Fl__Node *node)
 {
 	const Fl__NodeDescription *description = node->description;
-	const char *name = description && description->hostname ? description->hostname : node->id;
+	const char *name = node_name_of(node);
 	const char *address = description && description->vtep ? description->vtep : "";
 	const char *answer = json_text(survey->answers, node->id);
 	json_t *member = json_pack("{ss ss ss ss*}", "name", name, "address", address, "role", role_of(survey, node),

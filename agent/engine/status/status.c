@@ -69,11 +69,6 @@ static void on_summed(uv_work_t *work, int status)
 	uv_close((uv_handle_t *)&round->timer, round_closed);
 }
 
-static bool knows_leader(const struct manager *manager)
-{
-	return manager && (manager_leads(manager) || manager_leader_address(manager));
-}
-
 static void judge_membership(const struct engine *engine, struct round *round)
 {
 	json_t *problems = round->survey.problems;
@@ -103,7 +98,7 @@ static void finish(struct round *round)
 
 	uv_timer_stop(&round->timer);
 	round->is_summing = true;
-	round->survey.has_asked &= knows_leader(engine->manager);
+	round->survey.has_asked &= manager_knows_leader(engine->manager);
 	round->survey.now_ns = clock_wall_ns();
 	judge_membership(engine, round);
 	if (view && store_get(view, STORE_NODE, round->node_id))
@@ -138,7 +133,7 @@ static void look(uv_timer_t *timer)
 	Fl__Survey question = FL__SURVEY__INIT;
 	AUTO_FREE char **missing = NULL;
 
-	if (now < round->ends_ms && !api->is_stopped && knows_leader(api->setup.engine->manager)) {
+	if (now < round->ends_ms && !api->is_stopped && manager_knows_leader(api->setup.engine->manager)) {
 		missing = list_missing(round, &question.n_to);
 		round->survey.has_asked = true;
 	}
