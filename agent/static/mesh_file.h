@@ -2,7 +2,7 @@
 #ifndef FL_AGENT_STATIC_MESH_FILE_H
 #define FL_AGENT_STATIC_MESH_FILE_H
 /*
- * The file that `fairleadd --static` reads. docs/load-balancer.md and docs/servers.md list its keys.
+ * The file that `fairleadd --static` reads. docs/mesh-file.md lists its keys.
  * Parsing is pure; libfairlead compares a mesh with the machine.
  */
 #include <jansson.h>

@@ -2,7 +2,7 @@
 #ifndef FL_CONTROL_STORE_SERVERS_H
 #define FL_CONTROL_STORE_SERVERS_H
 /*
- * A service with ordinary servers keeps them in its labels (docs/balancers.md). This file translates between those and the JSON of
+ * A service with ordinary servers keeps them in its labels (docs/mesh-file.md). This file translates between those and the JSON of
  * a mesh file. It judges no value: the file's parser does, in the API and on the nodes. Pure.
  */
 #include <jansson.h>

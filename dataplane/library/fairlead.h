@@ -137,7 +137,7 @@ int fairlead_detach(struct fairlead *lb);
 /* ---- Staging a configuration ----------------------------------------------------------------------------------
  *
  * These functions change only the handle's staged configuration; packets see nothing of it before fairlead_commit().
- * A call that fails stages nothing. Fields have the meaning and the limits of mesh.json's keys (load-balancer.md,
+ * A call that fails stages nothing. Fields have the meaning and the limits of mesh.json's keys (mesh-file.md,
  * servers.md). A name has 1 to 63 letters, digits, "_", "." and "-", and begins with a letter or a digit.
  */
 

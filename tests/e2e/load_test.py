@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-Much at once, of one manager. The lab fails where its event loop was held up (see tests/contributing.md).
+Much at once, of one manager. The lab fails where its event loop was held up (see CONTRIBUTING.md).
 
     host1 (manager, no client)
 

@@ -211,7 +211,7 @@ class PagesTest(unittest.TestCase):
             self.assertIn("Swarm: inactive", reader.run("Check the installation"))
 
     def test_load_balancer(self):
-        with Reader("docs/load-balancer.md", hosts=2, servers=2) as reader:
+        with Reader("docs/tutorial-static-pair.md", hosts=2, servers=2) as reader:
             hosts, client = reader.lab.hosts, reader.lab.client
             reader.run("Start")
             reader.wait_ready()
@@ -233,7 +233,7 @@ class PagesTest(unittest.TestCase):
                 self.assertIn('service="web"} => ', reader.run("Ask Prometheus"))
 
     def test_balancers(self):
-        with Reader("docs/balancers.md", hosts=3, servers=2) as reader:
+        with Reader("docs/tutorial-cluster.md", hosts=3, servers=2) as reader:
             reader.run("Create it")
             for host in reader.lab.hosts:
                 host.engine.start()
@@ -287,7 +287,7 @@ class PagesTest(unittest.TestCase):
             reader.shell(first, f"{command.replace('$OPTIONS', options)} --check", drop_in)
 
     def test_cluster(self):
-        with Reader("docs/cluster.md", hosts=3) as reader:
+        with Reader("docs/tutorial-containers.md", hosts=3) as reader:
             first, _, third = reader.lab.hosts
             client = reader.lab.client
 

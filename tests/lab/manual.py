@@ -14,8 +14,8 @@ import re
 import sys
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-PAGES = ("README.md", "docs/install.md", "docs/servers.md", "docs/balancers.md", "docs/load-balancer.md", "docs/namespaces.md",
-         "docs/cluster.md", "docs/privileges.md", "docs/remote.md")
+PAGES = ("README.md", "docs/install.md", "docs/servers.md", "docs/tutorial-cluster.md", "docs/tutorial-static-pair.md", "docs/namespaces.md",
+         "docs/tutorial-containers.md", "docs/privileges.md", "docs/remote.md")
 # A page may use no other language, or a block marked "bash" would escape the tests.
 LANGUAGES = ("sh", "text", "json", "ini")
 PART = re.compile(r"^#+ (?P<heading>[^\n]+)$|^(?P<indent> *)(?P<fence>```|~~~)(?P<language>[^\n]*)\n(?P<text>.*?)^ *(?P=fence)$",

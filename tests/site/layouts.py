@@ -131,7 +131,7 @@ class Site:
 
 class Pair(Site):
     """A change is typed on each node, so `at` has no meaning."""
-    page, size = "load-balancer.md", 2
+    page, size = "tutorial-static-pair.md", 2
 
     def make_node(self, host):
         return Node(host, host.daemon, self.plan)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
-docs/cluster.md on two guests and a namespace. The guests then go through what a cluster meets while a client asks, and through the removal.
+docs/tutorial-containers.md on two guests and a namespace. The guests then go through what a cluster meets while a client asks, and through the removal.
 
     client1 (namespace)      host1, virtio-net      host2, e1000e          host3 (namespace)
     10.99.0.101              10.99.0.1              10.99.0.2              10.99.0.3
@@ -71,7 +71,7 @@ class Cluster:
 
     def follow_page(self):
         stage, first, third = self.stage, self.first, self.third
-        page = stage.page("docs/cluster.md")
+        page = stage.page("docs/tutorial-containers.md")
 
         def founded(said):
             page.variables["TOKEN"] = re.search(r"SWMTKN-\S+", said)[0]
@@ -104,7 +104,7 @@ class Cluster:
         })
         self.wait_mesh(first)
         self.wait_tasks()
-        stage.judge("docs/cluster.md", True, f"{count} blocks typed")
+        stage.judge("docs/tutorial-containers.md", True, f"{count} blocks typed")
 
     # -- traffic -----------------------------------------------------------------------------------
     def each_address(self, scene):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: BSD-2-Clause
-"""docs/load-balancer.md on two guests that have only the package fairlead-balancer. Client and servers are namespaces."""
+"""docs/tutorial-static-pair.md on two guests that have only the package fairlead-balancer. Client and servers are namespaces."""
 import re
 import shutil
 
@@ -48,7 +48,7 @@ def play(stage):
         stage.judge("the holder loses power", len(answers) == 2 and answers[0] == answers[1], f"one connection got {answers}")
         shutil.copytree(ROOT / "agent/daemon/metrics/monitoring", stage.client.folder / "monitoring")
 
-    stage.page("docs/load-balancer.md").follow({
+    stage.page("docs/tutorial-static-pair.md").follow({
         ("Start", 0): started,
         ("Drain a server", 0): lambda _: wait_servers("server2"),
         ("Drain a server", 1): lambda _: wait_servers("server1", "server2"),
