@@ -24,14 +24,20 @@ class Reader:
         if hasattr(self, "lab"):
             self.lab.close()
         self.lab = Lab(hosts=hosts, clients=1, **options)
-        self.machines = {machine.name: machine for machine in [*self.lab.hosts, self.lab.client]}
-        programs = " ".join(map(str, [dockercli.program(), *(BUILD / name for name in PROGRAMS)]))
-        farm = Farm(self.lab)
+        self.farm = Farm(self.lab)
+        self.machines = {machine.name: machine for machine in [*self.lab.hosts, self.lab.client, self.lab.router] if machine}
         for name in (f"server{number + 1}" for number in range(servers)):
-            self.machines[name] = farm.add(name).start(echo=(), lines=())
+            self.machines[name] = self.add_server(name)
         for machine in self.machines.values():
-            # The pages write scripts to /usr/local/bin and files to /etc/fairlead. Both are the machine's own.
-            machine.run(f"set -e; mount -t tmpfs tmpfs /usr/local/bin; ln -s {programs} /usr/local/bin; rm -rf /etc/fairlead")
+            self.furnish(machine)
+
+    def add_server(self, name):
+        return self.farm.add(name).start(echo=(), lines=())
+
+    def furnish(self, machine):
+        """The pages write scripts to /usr/local/bin and files to /etc/fairlead. Both are the machine's own."""
+        programs = " ".join(map(str, [dockercli.program(), *(BUILD / name for name in PROGRAMS)]))
+        machine.run(f"set -e; mount -t tmpfs tmpfs /usr/local/bin; ln -s {programs} /usr/local/bin; rm -rf /etc/fairlead")
 
     def __enter__(self):
         return self
