@@ -197,13 +197,23 @@ class StaticTest(Walk, Example, unittest.TestCase):
         self.assertEqual(watch.wait(WAIT_S), 0)
         self.assertIn("the reader did not take them", watch.stderr.read())
 
+    def completions(self, path, line):
+        """Of the program at this path, which is the only one of Fairlead's in PATH."""
+        folder, name = os.path.split(path)
+        script = (f"PATH={folder}:$PATH; . {ROOT}/agent/cli/completion/fairlead.bash; complete -p {name} > /dev/null || exit; "
+                  f"COMP_WORDS=({name} {line}); COMP_CWORD={len(line.split())}; _fairlead; echo ${{COMPREPLY[*]}}")
+        return self.said("-c", script, using="bash").split()
+
     def test_completion(self):
-        for line, wanted in (("bac", ["backends"]), ("server dr", ["drain"]), ("backends w", ["web"]), ("flows --li", ["--limit"]),
-                             ("server drain web 10.", [self.one.ip, self.two.ip]), ("usage --format j", ["json"]),
-                             (f"-H {NOWHERE} doc", ["doctor"])):
-            script = (f"PATH={os.path.dirname(FAIRLEAD)}:$PATH; . {ROOT}/agent/cli/completion/fairlead.bash; COMP_WORDS=(fairlead {line}); "
-                      f"COMP_CWORD={len(line.split())}; _fairlead; echo ${{COMPREPLY[*]}}")
-            self.assertEqual(self.said("-c", script, using="bash").split(), wanted, line)
+        for line, wanted in (("bac", ["backends"]), ("backends w", ["web"]), ("flows --li", ["--limit"]), ("server l", ["ls"]),
+                             ("drain web 10.", [self.one.ip, self.two.ip]), ("server drain web 10.", [self.one.ip, self.two.ip]),
+                             ("usage --format j", ["json"])):
+            for path in FAIRLEAD, SMALL:
+                self.assertEqual(self.completions(path, line), wanted, f"{path} {line}")
+        self.assertEqual(self.completions(FAIRLEAD, "server dr"), ["drain"])
+        self.assertEqual(self.completions(FAIRLEAD, f"-H {NOWHERE} doc"), ["doctor"])
+        self.assertEqual(self.completions(SMALL, "--static mesh.json --met"), ["--metrics-addr"])
+        self.assertEqual(self.completions(SMALL, "--static d"), [], "the shell completes a file's name")
 
     def test_detach_prints_json(self):
         self.node.kill_daemon()
