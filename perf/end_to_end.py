@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
-"""The mesh end to end, against its peers over the same path: perf/methods.md says how and why."""
+"""The mesh end to end, against its peers over the same path: docs/benchmark-methods.md says how and why."""
 import argparse
 import json
 import pathlib
