@@ -11,6 +11,13 @@ subdir('static')
 subdir('library')
 subdir('show')
 subdir('balancer')
+
+# A build without the cluster has the dashboards, the alerts and the completion too.
+install_subdir('daemon/metrics/monitoring', install_dir: get_option('datadir') / 'fairlead')
+install_data('cli/completion/fairlead.bash', 'cli/completion/fairlead.bash', rename: ['fairlead', 'fairlead-balancer'],
+  install_dir: get_option('datadir') / 'bash-completion/completions')
+install_data('cli/completion/_fairlead', install_dir: get_option('datadir') / 'zsh/site-functions')
+
 if not cluster
   subdir_done()
 endif

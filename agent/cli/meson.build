@@ -11,5 +11,3 @@ cli_lib = static_library('cli',
   c_args: '-Wno-missing-field-initializers') # most flags go nowhere in a spec
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep, balancer_commands_dep])
 fairlead = executable('fairlead', 'main.c', dependencies: [cli_dep, local_view_dep], install: true)
-install_data('completion/fairlead.bash', rename: 'fairlead', install_dir: get_option('datadir') / 'bash-completion/completions')
-install_data('completion/_fairlead', install_dir: get_option('datadir') / 'zsh/site-functions')

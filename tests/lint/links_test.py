@@ -2,15 +2,18 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
 What the project's Markdown files name is there: [text](path#anchor), `folder/file.c`, `some_function`.
+The manual's links also hold where it is installed, without the sources.
 """
 import os
 import pathlib
 import re
+import shutil
 import sys
 import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+MANUAL = ("README.md", "docs", "examples")  # as meson.build installs it
 
 FENCE = re.compile(r"^[ \t]*(```|~~~).*?^[ \t]*\1[ \t]*$", re.MULTILINE | re.DOTALL)
 CODE = re.compile(r"`+[^`]+`+")
@@ -90,7 +93,19 @@ def faults(root):
             for line, what in sorted([*dead_links(path, root), *lost_names(path, root, names, words)])]
 
 
+def dead_links_below(root):
+    """Lines as those of faults()."""
+    return [f"{path.relative_to(root)}:{line + 1}: {what}" for path in files(root, ".md") for line, what in dead_links(path, root)]
+
+
 class LinksTest(unittest.TestCase):
+    def test_the_manual_stands_alone(self):
+        installed = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        for name in MANUAL:
+            copy = shutil.copytree if (ROOT / name).is_dir() else shutil.copy
+            copy(ROOT / name, installed / name)
+        self.assertEqual(dead_links_below(installed), [])
+
     def test_all_lead_somewhere(self):
         self.assertEqual(faults(ROOT), [])
 
