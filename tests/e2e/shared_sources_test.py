@@ -219,7 +219,7 @@ class SharedSourcesTest(Sharing, unittest.TestCase):
         self.judge()
 
     def test_example_of_the_manual(self):
-        [example] = [mesh for mesh in manual.mesh_files("failover.md") if "floating" in mesh]
+        [example] = [mesh for mesh in manual.mesh_files("failover.md") if "constraints" in mesh["services"][-1]]
         self.assertNotIn("warning", self.apply(**example))
         self.assertEqual({(row["service"], row["state"]) for row in self.listed(self.node)}, {("web", "active"), ("admin", "replies")})
 
