@@ -2,14 +2,20 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
 The reference pages of docs/ against the product, in both directions: options and commands against --help, counters against
-lbtables/lb_reason.h, metrics against the sources that export them, and alerts against the rules.
+lbtables/lb_reason.h, metrics against the sources that export them, and alerts against the rules. Also the
+commands that the manual's examples type, and the pages that the product's messages name.
 """
+import functools
+import itertools
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 import sys
 import unittest
+
+from links_test import anchors, files
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from lab.commands import balancer_commands  # noqa: E402
@@ -18,12 +24,20 @@ ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 DAEMON = BUILD / "agent/daemon/fairleadd"
 CLI = BUILD / "agent/cli/fairlead"
+BALANCER = BUILD / "agent/balancer/fairlead-balancer"
 FORWARDER = BUILD / "dataplane/dpdk/fairlead-dpdk"
 ALERTS = ROOT / "agent/daemon/metrics/monitoring/prometheus/rules/alerts.yml"
 
 OPTION = re.compile(r"(?<![\w-])(--[a-z][a-z0-9-]*|-[a-zA-Z])(?![\w-])")
 DECLARED = re.compile(r"^ {2,6}((?:-\w, )?--[\w-]+(?:, --[\w-]+)*)", re.MULTILINE)
 COMMAND = re.compile(r"^  ([a-z][a-z-]*) ", re.MULTILINE)
+SYNOPSIS = re.compile(r"^### (.+)\n\n`fairlead \1\b(.*)`$", re.MULTILINE)
+TYPED = re.compile(r"^ *\$ (?:sudo |\w+=\S+ )*(fairlead(?:-balancer)? (?:.*\\\n)*.*)", re.MULTILINE)
+WITHOUT_COMMAND = {"--static", "--version", "--help"}
+
+PRODUCT = ("agent", "bpf", "control", "dataplane", "lbtables", "raft")
+C_STRING = re.compile(r'"(?:[^"\\\n]|\\.)*"')
+NAMED_PAGE = re.compile(r"(?<![\w-])([a-z][a-z0-9-]*\.md)\b(?:#([\w-]+))?")
 
 
 def usage(program, *words):
@@ -65,6 +79,7 @@ def names(text):
     return sorted(name for row in rows(text) for name in quoted(row[0]))
 
 
+@functools.cache
 def docker_commands():
     """{command: options} of the CLI. A short form such as "ps" is a command of its own. The page has --json once for all."""
     found = {}
@@ -72,6 +87,64 @@ def docker_commands():
         for command in [f"{word} {below}" for below in COMMAND.findall(usage(CLI, word))] or [word]:
             found[command] = declared(usage(CLI, *command.split())) - {"--json"}
     return found
+
+
+@functools.cache
+def options_by_command(program):
+    """Also by each command's alias. The command "" has the options that need none."""
+    found = {"": declared(usage(program)) | {"--help"}}
+    for name, command in balancer_commands(program).items():
+        found[name] = found[command.alias or name] = declared(usage(program, *name.split()))
+    if program == CLI:
+        found |= {name: options | {"--json"} for name, options in docker_commands().items()}
+    return found
+
+
+def words_of(line):
+    """Of the line's first command, so up to a pipe, a redirection or a comment."""
+    lexer = shlex.shlex(line.replace("\\\n", " "), posix=True, punctuation_chars=True)
+    lexer.whitespace_split = True
+    return list(itertools.takewhile(lambda word: not word.startswith(tuple("|&;<>")), lexer))
+
+
+def command_in(words, known):
+    """Only options and their values may stand before it. None: the words have no known command."""
+    for at, word in enumerate(words):
+        for name in (" ".join(words[at:at + 2]), word):
+            if name in known:
+                return name
+        follows_option = at > 0 and words[at - 1].startswith("-")
+        if not word.startswith("-") and not follows_option:
+            return None
+    return "" if WITHOUT_COMMAND & set(words) else None
+
+
+def unknown_in(line):
+    """The parts of a typed line that its program lacks."""
+    program, *words = words_of(line)
+    known = options_by_command(CLI if program == "fairlead" else BALANCER)
+    command = command_in(words, known)
+    if command is None:
+        return ["the command"]
+    allowed = known[command] | {"--help"}
+    if program == "fairlead":
+        allowed |= known[""]
+    options = [word.partition("=")[0] for word in words if re.match(r"--?[a-zA-Z]", word)]
+    return [option for option in options if option not in allowed]
+
+
+def pages_named_in(path):
+    """(page, anchor) of a source's strings, or of all of a file that is installed as it is."""
+    text = path.read_text(errors="replace")
+    if path.suffix in (".c", ".h"):
+        text = " ".join(C_STRING.findall(text))
+    return NAMED_PAGE.findall(text)
+
+
+def is_in_manual(name, anchor):
+    if not (ROOT / "docs" / name).exists():
+        return False
+    return not anchor or anchor in anchors(page(name))
 
 
 class OptionsTest(unittest.TestCase):
@@ -89,14 +162,15 @@ class OptionsTest(unittest.TestCase):
 
     def test_balancer_commands(self):
         common = documented(section(page("fairlead.md"), "Common options"))
-        listed = {re.match(r"`([a-z]+(?: [a-z]+)?)", row[0])[1]: set(OPTION.findall(row[3]))
-                  for row in rows(section(page("fairlead.md"), "The balancer's commands"))}
+        synopses = SYNOPSIS.findall(page("fairlead.md"))
+        listed = {name: set(OPTION.findall(synopsis)) for name, synopsis in synopses}
         real = {name: declared(usage(CLI, *name.split())) for name in balancer_commands(CLI)}
+        self.assertEqual(names(section(page("fairlead.md"), "The balancer's commands")), sorted(real))
         self.assertEqual(listed, {name: options - common for name, options in real.items()})
         self.assertLess(common, set().union(*real.values()))
 
     def test_docker_commands(self):
-        text, real = section(page("fairlead.md"), "Docker commands"), docker_commands()
+        text, real = page("docker-commands.md"), docker_commands()
         service, short = rows(section(text, "Service options")), rows(section(text, "Short forms"))
         listed = {re.match(r"`([a-z-]+(?: [a-z-]+)?)", row[0])[1]: set(OPTION.findall(row[2]))
                   for row in rows(text) if row not in service + short}
@@ -129,6 +203,43 @@ class NamesTest(unittest.TestCase):
     def test_alerts(self):
         real = re.findall(r"- alert: (\w+)", ALERTS.read_text(encoding="utf-8"))
         self.assertEqual(names(section(page("metrics.md"), "Alerts")), sorted(real))
+
+
+class TypedCommandsTest(unittest.TestCase):
+    maxDiff = None
+
+    def test_the_product_has_them(self):
+        pages = [ROOT / "README.md", *files(ROOT / "docs", ".md"), *files(ROOT / "examples", ".md")]
+        typed = [(path, line) for path in pages for line in TYPED.findall(path.read_text(encoding="utf-8"))]
+        self.assertIn((ROOT / "docs/status.md", "fairlead status"), typed)
+        self.assertEqual([f"{path.relative_to(ROOT)}: {line}: {part} is unknown" for path, line in typed for part in unknown_in(line)], [])
+
+    def test_mistakes_are_found(self):
+        for line, unknown in (("fairlead -H 10.99.0.1 server drain web 10.99.0.11 --timeout=5m | jq -r .", []),
+                              ("fairlead-balancer --static mesh.json --check  # --none", []),
+                              ("fairlead backend web", ["the command"]),
+                              ("fairlead --json backend", ["the command"]),
+                              ("fairlead server list", ["the command"]),
+                              ("fairlead-balancer history", ["the command"]),
+                              ("fairlead node ls --wait", ["--wait"]),
+                              ("fairlead-balancer status --check", ["--check"]),
+                              ("fairlead watch \\\n  -x", ["-x"])):
+            with self.subTest(line=line):
+                typed, = TYPED.findall(f"$ {line}\noutput\n")
+                self.assertEqual(unknown_in(typed), unknown)
+
+
+class NamedPagesTest(unittest.TestCase):
+    def test_the_manual_has_them(self):
+        sources = [path for folder in PRODUCT for path in files(ROOT / folder) if path.suffix not in (".md", ".build", ".pyc")]
+        named = {(path, name, anchor) for path in sources for name, anchor in pages_named_in(path)}
+        self.assertIn((ALERTS, "counters.md", "counters-that-need-action"), named)
+        self.assertIn((ROOT / "dataplane/rehearsal.c", "limits.md", ""), named)
+        self.assertEqual([f"{path.relative_to(ROOT)}: {name}#{anchor}" for path, name, anchor in named if not is_in_manual(name, anchor)], [])
+
+    def test_mistakes_are_found(self):
+        self.assertFalse(is_in_manual("none.md", ""))
+        self.assertFalse(is_in_manual("counters.md", "none"))
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} nodes are down"
-          description: "`docker node ls` says which. Their tasks run elsewhere, where there is room."
+          description: "`fairlead status` says which. Other nodes take their addresses, and their tasks where there is room."
       - alert: FairleadDataPlaneDetached
         expr: fairlead_dataplane_attached == 0
         for: 1m
@@ -44,14 +44,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The DPDK forwarder of {{ $labels.instance }} loses {{ $value | humanize }} frames/s"
-          description: Its queues are full. `fairlead dataplane show` gives each lcore's load. Add lcores, or nodes.
+          description: Its queues are full. `fairlead dataplane show` gives each CPU's load. Add cores, or nodes.
       - alert: FairleadTunnelDown
         expr: fairlead_tunnel_ready == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} finds no way to {{ $labels.node }}"
-          description: Nobody answers ARP for that node, or the router before it.
+          description: That node, or the router before it, does not answer ARP. Check its power and its link.
       - alert: FairleadConnectionsNearlyFull
         expr: >-
           (sum by (instance) (fairlead_task_open_connections{forward=""}) - on (instance) fairlead_ipv6_open_connections
@@ -140,7 +140,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} drops {{ $value | humanize }} packets/s: {{ $labels.reason }}"
-          description: The manual's page counters.md explains each reason and its fix.
+          description: "The manual explains each reason and its cure: counters.md#counters-that-need-action"
       - alert: FairleadLoopBusy
         expr: fairlead_daemon_answers == 0 or fairlead_loop_delay_seconds > 0.25
         for: 1m
@@ -248,15 +248,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.service }} uses {{ $value | humanizePercentage }} of the source ports of {{ $labels.instance }}"
-          description: Add addresses of the node to the service's "sources", or add servers.
+          description: "Add addresses to the service's `sources`, or add servers: counters.md#source-ports-are-exhausted"
       - alert: FairleadSourcePortsExhausted
         expr: increase(fairlead_dropped_packets_total{reason="source_ports"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} drops new connections because no source port towards a server is free"
           description: >-
-            Established connections continue. `fairlead doctor` names the server. Add addresses of the node to the
-            service's "sources", or add servers.
+            Established connections continue. `fairlead doctor` names the server. Add addresses to the service's
+            `sources`, or add servers: counters.md#source-ports-are-exhausted
       # Inactive entries give way to new flows.
       - alert: FairleadServerFlowsNearlyFull
         expr: fairlead_server_flow_entries{state="active"} / on (instance) fairlead_server_flow_entries_max > 0.8
@@ -264,15 +264,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The servers' flow table of {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
-          description: Lower timeouts.tcp in the mesh file, or raise limits.flows, which sets the size of a new table.
+          description: "Lower timeouts.tcp in the mesh file, or raise limits.flows and reboot: counters.md#the-flow-table-is-full"
       - alert: FairleadServerFlowsFull
         expr: increase(fairlead_dropped_packets_total{reason="server_flows"}[5m]) > 0
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} drops new connections to servers because its flow table is full"
           description: >-
-            Established connections continue. Lower timeouts.tcp in the mesh file, or raise limits.flows, which sets
-            the size of a new table.
+            Established connections continue. Lower timeouts.tcp in the mesh file, or raise limits.flows and reboot:
+            counters.md#the-flow-table-is-full
 
   - name: fairlead-clients
     rules:
@@ -290,7 +290,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} finds no backend for clients: {{ $labels.verdict }}{{ $labels.reason }}"
-          description: "`fairlead backends` gives the states, and the manual's page counters.md the cure."
+          description: "`fairlead backends` gives the states, and the manual the cure: troubleshooting.md#connections-are-refused"
       - alert: FairleadClientsBlocked
         expr: rate(fairlead_dropped_packets_total{reason=~"access|rate"}[1m]) > 10
         for: 5m
@@ -330,8 +330,10 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: The swarm has no leader
-          description: Too few managers are up. What runs goes on; nothing can be changed, and lost tasks are not replaced.
+          summary: The cluster has no leader
+          description: >-
+            Too few managers are up. Forwarding and failover go on, but the cluster takes no change and replaces no lost task.
+            Bring the managers back, or restore: maintenance.md#restore
       - alert: FairleadNewLeader
         expr: swarm_manager_leader == 1 and on (instance) increase(fairlead_raft_leader_changes_total[5m]) > 0
         labels: {severity: info}
@@ -356,5 +358,5 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: A change of the swarm takes {{ $value | humanizeDuration }}
+          summary: A change of the cluster takes {{ $value | humanizeDuration }}
           description: Most often a manager's disk is slow to sync.
