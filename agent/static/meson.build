@@ -11,6 +11,14 @@ static_mode_lib = static_library('static_mode',
   dependencies: static_mode_deps)
 static_mode_dep = declare_dependency(link_with: static_mode_lib, dependencies: static_mode_deps)
 configure_file(input: 'fairlead-balancer.service.in', output: 'fairlead-balancer.service',
-  configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
+  configuration: {'sbindir': get_option('prefix') / get_option('sbindir'), 'docdir': get_option('prefix') / doc_dir},
   install: true, install_dir: 'lib/systemd/system')
-install_data('mesh.schema.json', install_dir: get_option('datadir') / 'fairlead')
+
+# -B: Python writes no cache among the sources.
+reference_python = [find_program('python3', native: true), '-B']
+reference_sources = files('reference/keys.toml', 'reference/mesh_keys.py', 'reference/mesh_page.py')
+custom_target(input: 'reference/mesh_schema.py', output: 'mesh.schema.json', depend_files: reference_sources,
+  command: [reference_python, '@INPUT@'], capture: true, install: true, install_dir: get_option('datadir') / 'fairlead')
+custom_target(input: 'reference/mesh_man.py', output: 'fairlead-mesh.json.5', depend_files: reference_sources,
+  command: [reference_python, '@INPUT@', meson.project_version()], capture: true,
+  install: true, install_dir: get_option('mandir') / 'man5')

@@ -1,22 +1,16 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
-"""docs/mesh-file.md and the mesh file's JSON Schema against the daemon and the library."""
+"""The mesh file's reference against the daemon, a cluster and the library: keys, shapes and labels. mesh_values_test.py has the values."""
 import copy
 import json
 import re
-import subprocess
 import unittest
 
 from swarm_support import Lab
 from lab import manual
-from lab.manual import table
+from lab.mesh_reference import KEYS, check, fits_schema, refusal
 from lab.tools import BUILD, ROOT
 
-SCHEMA = json.loads((ROOT / "agent/static/mesh.schema.json").read_text())
-VALIDATE = """import json, sys, jsonschema
-schema, files = json.load(sys.stdin)
-jsonschema.Draft7Validator.check_schema(schema)
-print(json.dumps([jsonschema.Draft7Validator(schema).is_valid(file) for file in files]))"""
 TRUE, FRONT = ["/bin/true"], "10.99.0.200"
 NODES = {"key": "0123456789abcdef" * 2, "node": "host1", "vips": [FRONT],
          "nodes": [{"name": "host1", "vtep": "10.99.0.1", "addresses": ["10.99.0.1"], "mtu": 1500, "state": "up"},
@@ -44,16 +38,12 @@ FULL = json.loads(json.dumps({
                   "backends": [{**NAMESPACE, "address6": "fd00::2", "mac": "02:00:00:00:00:01", "interface": "veth0", "gateway": "10.2.0.1",
                                 "weight": 1, "state": "active"}]},
                  {"name": "c", "ports": [{"published": 82}], "addresses": [FRONT], "forward": "gue", "gue_port": 1, "backends": [SERVER]}]}))
-# The reference's heading: the schema's definition, a place in FULL, the library's structs.
-OBJECTS = {"The file": (None, (), "settings|options"), "Table sizes": ("limits", ("limits",), "options"),
-           "A node": ("node", ("nodes", 0), "node"), "A service": ("service", ("services", 0), "service"),
-           "A port": ("port", ("services", 0, "ports", 0), "port"), "A server": ("server", ("services", 0, "backends", 0), "backend"),
-           "A namespace": ("namespace", ("services", 1, "backends", 0), "backend"), "A check": ("check", ("services", 0, "check"), "")}
+# An object of the reference: its place in FULL, and the library's structs.
+OBJECTS = {"file": ((), "settings|options"), "limits": (("limits",), "options"), "timeouts": (("timeouts",), "settings"),
+           "node": (("nodes", 0), "node"), "service": (("services", 0), "service"), "port": (("services", 0, "ports", 0), "port"),
+           "server": (("services", 0, "backends", 0), "backend"), "namespace": (("services", 1, "backends", 0), "backend"),
+           "check": (("services", 0, "check"), "")}
 UNKNOWN = "zzzzzzzzzzzz"
-
-
-def fits_schema(files):
-    return json.loads(subprocess.check_output(["/usr/bin/python3", "-c", VALIDATE], input=json.dumps([SCHEMA, files]), text=True))
 
 
 def quoted(text):
@@ -82,32 +72,61 @@ class ReferenceTest(unittest.TestCase):
         cls.manager.fairlead("swarm", "init", "--advertise-addr", cls.manager.ip)
 
     def refusal(self, mesh, *options):
-        done = self.host.run([BUILD / "agent/balancer/fairlead-balancer", "--static", "/dev/stdin", "--check", *options],
-                             input=json.dumps(mesh), check=False)
-        return done.stderr if done.returncode else ""
+        return refusal(self.host, json.dumps(mesh), *options)
 
-    def test_page_schema_and_daemon_have_the_same_keys(self):
+    def known_keys(self, mesh):
+        return set(re.findall(r"[\w$]+", self.refusal(mesh).split("known are")[1]))
+
+    def apply(self, mesh, *options):
+        return self.manager.run([BUILD / "agent/cli/fairlead", "apply", "-f", "-", *options], input=json.dumps(mesh), check=False)
+
+    def test_reference_and_daemon_have_the_same_keys(self):
+        """The daemon lists no `constraints`, which only a cluster takes. Among a server's keys it lists `node`, which makes a namespace."""
+        self.assertEqual(OBJECTS.keys(), KEYS.keys())
+        for name in OBJECTS.keys() - {"check"}:
+            with self.subTest(name):
+                known = self.known_keys(changed((*OBJECTS[name][0], UNKNOWN), 1))
+                self.assertEqual(known ^ KEYS[name].keys(), {"service": {"constraints"}, "server": {"node"}}.get(name, set()))
+
+    def test_each_type_of_check_has_its_keys(self):
+        for kind in KEYS["check"]["type"].shape["values"].keys() - {"none"}:
+            with self.subTest(kind):
+                known = self.known_keys(changed(OBJECTS["check"][0], {"type": kind, UNKNOWN: 1}))
+                self.assertEqual(known, {key.name for key in KEYS["check"].values() if not key.types or kind in key.types})
+
+    def test_library_has_the_fields(self):
         header = (ROOT / "dataplane/library/fairlead.h").read_text()
-        for heading, (name, path, structs) in OBJECTS.items():
-            with self.subTest(heading):
-                rows, keys = table("mesh-file.md", heading), set(SCHEMA["definitions"].get(name, SCHEMA)["properties"])
-                self.assertEqual({key for row in rows for key in quoted(row["key"])}, keys)
-                paths = [path, *((*path, "also", i) for i in range(len(CHECK["also"])) if name == "check")]
-                known = " ".join(self.refusal(changed((*at, UNKNOWN), 1)).split("known are")[1] for at in paths)
-                self.assertEqual(set(re.findall(r"[\w$]+", known)) - {"or", "and", "node"}, keys - {"constraints", "node"})
-                fields = "".join(re.findall(rf"(?s)\nstruct fairlead_(?:{structs}) {{.*?\n}}", header))
-                for field in (field for row in rows for field in quoted(row.get("library", ""))):
+        for name, (_, structs) in OBJECTS.items():
+            fields = "".join(re.findall(rf"(?s)\nstruct fairlead_(?:{structs}) {{.*?\n}}", header))
+            for field in (field for key in KEYS[name].values() for field in quoted(key.library)):
+                with self.subTest(name, field=field):
                     self.assertRegex(header if field.lower().startswith("fairlead_") else fields, rf"\b{field}( =|[;,(\[])")
 
     def test_labels(self):
-        services = [{**FULL["services"][0], "check": {"type": "tcp"}}, FULL["services"][2]]
-        mesh = {"services": services, **{key: FULL[key] for key in ("$schema", "vips", "floating", "sync", "sync_port", "timeouts")}}
-        self.manager.run([BUILD / "agent/cli/fairlead", "apply", "-f", "-"], input=json.dumps(mesh))
+        services = [{**FULL["services"][0], "check": {"type": "tcp"}, "deny": ["192.0.2.7"]}, FULL["services"][2]]
+        settings = {key.name: FULL[key.name] for key in KEYS["file"].values() if key.label}
+        mesh = {"services": services, **settings, "families": ["ipv4", "ipv6"], "limits": {"flows": 1024}}
+        done = self.apply(mesh)
+        self.assertEqual(done.returncode, 0, done.stderr)
         self.addCleanup(self.manager.fairlead, "service", "rm", "a", "c")
-        for heading, given, route in (("The file", mesh, "/swarm"), *(("A service", s, f"/services/{s['name']}") for s in services)):
-            listed = {f"fairlead.{label}" for row in table("mesh-file.md", heading) if quoted(row["key"])[0] in given
-                      for label in quoted(row["label"]) if "HOST" not in label}
+        for name, given, route in (("file", mesh, "/swarm"), *(("service", s, f"/services/{s['name']}") for s in services)):
+            listed = {f"fairlead.{key.label}" for key in KEYS[name].values() if key.label and key.name in given}
             self.assertEqual({label for label in self.manager.engine.get(route)["Spec"]["Labels"] if not re.search(r"\d|applied", label)}, listed)
+
+    def test_keys_that_a_cluster_ignores_or_refuses(self):
+        for key in (key for key in KEYS["file"].values() if not key.label and key.name not in ("services", "$schema")):
+            with self.subTest(key.name):
+                done = self.apply({"services": [], key.name: FULL[key.name]}, "--dry-run")
+                self.assertIn(f"{key.name}: ", done.stdout + done.stderr)
+                self.assertEqual(key.cluster, "refused" if done.returncode else "ignored")
+
+    def test_commented_example_and_its_error(self):
+        example, shown = (block.text for block in manual.blocks("docs/mesh-file.md"))
+        self.assertEqual(fits_schema([json.loads(re.sub(r"// .*", "", example))]), [True])
+        done = check(self.host, example, "--node", "host1")
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "", ""))
+        said = refusal(self.host, example.replace('"wlc"', '"wlcc"'), "--node", "host1")
+        self.assertEqual(said.replace("/dev/stdin", "mesh.json"), shown.partition("\n")[2])
 
     def test_examples(self):
         files = [*manual.mesh_files(), FULL]

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """The test of pairs (tests/pairs/README.md) against the schema and docs/features.md, without a lab."""
-import json
 import os
 import pathlib
 import sys
@@ -9,10 +8,11 @@ import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(ROOT / "tests"))
+from lab.mesh_reference import SCHEMA  # noqa: E402
 from pairs import cover, features, rules  # noqa: E402
 from pairs.keys import KEYS  # noqa: E402
 
-DEFINITIONS = json.loads((ROOT / "agent/static/mesh.schema.json").read_text())["definitions"]
+DEFINITIONS = SCHEMA["definitions"]
 PREFIXES = {"service": "", "port": "port.", "server": "server."}
 
 

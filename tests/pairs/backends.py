@@ -6,8 +6,9 @@ import os
 import pathlib
 import urllib.parse
 
-from lab import manual, wait_for
+from lab import wait_for
 from lab.members import START_S
+from lab.mesh_reference import KEYS
 
 from . import entry, network
 from .traffic import Backend, entered
@@ -99,10 +100,9 @@ class Tasks(Kind):
         keys = self.service.entry()
         ports = [{"PublishedPort": port["published"], "TargetPort": port.get("target", port["published"]),
                   "Protocol": port.get("protocol", "tcp")} for port in keys.pop("ports", ())]
-        labels = {row["key"].strip("`"): row["label"].strip("`") for row in manual.table("mesh-file.md", "A service")}
         return {"Name": keys.pop("name"),
                 "Mode": {"Replicated": {"Replicas": len(keys.pop("backends"))}},
-                "Labels": {f"fairlead.{labels[key]}": _label_text(key, value) for key, value in keys.items()},
+                "Labels": {f"fairlead.{KEYS['service'][key].label}": _label_text(key, value) for key, value in keys.items()},
                 "TaskTemplate": {"ContainerSpec": {"Image": IMAGE}, "Placement": self._placement},
                 "EndpointSpec": {"Ports": ports}}
 
