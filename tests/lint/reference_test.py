@@ -212,7 +212,8 @@ class TypedCommandsTest(unittest.TestCase):
         pages = [ROOT / "README.md", *files(ROOT / "docs", ".md"), *files(ROOT / "examples", ".md")]
         typed = [(path, line) for path in pages for line in TYPED.findall(path.read_text(encoding="utf-8"))]
         self.assertIn((ROOT / "docs/status.md", "fairlead status"), typed)
-        self.assertEqual([f"{path.relative_to(ROOT)}: {line}: {part} is unknown" for path, line in typed for part in unknown_in(line)], [])
+        faults = [f"{path.relative_to(ROOT)}: {line}: {part} is unknown" for path, line in typed for part in unknown_in(line)]
+        self.assertEqual(faults, [])
 
     def test_mistakes_are_found(self):
         for line, unknown in (("fairlead -H 10.99.0.1 server drain web 10.99.0.11 --timeout=5m | jq -r .", []),
@@ -235,7 +236,8 @@ class NamedPagesTest(unittest.TestCase):
         named = {(path, name, anchor) for path in sources for name, anchor in pages_named_in(path)}
         self.assertIn((ALERTS, "counters.md", "counters-that-need-action"), named)
         self.assertIn((ROOT / "dataplane/rehearsal.c", "limits.md", ""), named)
-        self.assertEqual([f"{path.relative_to(ROOT)}: {name}#{anchor}" for path, name, anchor in named if not is_in_manual(name, anchor)], [])
+        faults = [f"{path.relative_to(ROOT)}: {name}#{anchor}" for path, name, anchor in named if not is_in_manual(name, anchor)]
+        self.assertEqual(faults, [])
 
     def test_mistakes_are_found(self):
         self.assertFalse(is_in_manual("none.md", ""))
