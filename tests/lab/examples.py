@@ -22,8 +22,8 @@ from .waiting import wait_for
 
 EXAMPLES = ROOT / "examples"
 MACHINE = re.compile(r"\b(?:(?:host|client|server)\d|router)\b")
-APPLY = "fairlead apply -f mesh.json"
-PRIVATE = ("/var/log", "/var/spool", "/var/www", "/srv")
+APPLY = re.compile(r"fairlead apply -f (\S+)")
+PRIVATE = ("/var/log", "/var/spool", "/var/www", "/srv", "/dev/shm")
 # The folders keep their subfolders, which the packages' programs expect, and lose the real machine's files.
 MAKE_PRIVATE = f"""set -e
 for place in {" ".join(PRIVATE)}; do
@@ -85,10 +85,13 @@ class Example(Reader):
             wait_for(host.daemon.is_ready, START_S, f"{host.name} is ready")
 
     def use_static_mode(self):
-        """Changes the steps as examples/README.md says: its block takes the place of the apply, and the small program that of `fairlead`."""
-        start, = (block for block in steps("examples/README.md") if block.heading == "In static mode")
-        number, = (number for number, block in enumerate(self.left) if APPLY in block.text)
-        self.left[number] = dataclasses.replace(start, heading=self.left[number].heading)
+        """Changes the steps as examples/README.md says: a start for the first apply, reloads for later ones, and the small program."""
+        start, reload = (block for block in steps("examples/README.md") if block.heading == "In static mode")
+        first, *later = (number for number, block in enumerate(self.left) if APPLY.search(block.text))
+        self.left[first] = dataclasses.replace(self.left[first], text=start.text)
+        for number in later:
+            text = APPLY.sub(reload.text.replace(" mesh.json", r" \1"), self.left[number].text)
+            self.left[number] = dataclasses.replace(self.left[number], text=text)
         for host in self.lab.hosts:
             host.run("ln -sf fairlead-balancer /usr/local/bin/fairlead")
 
