@@ -3,6 +3,7 @@
 """Each folder of examples/ is whole. The files example_NAME_test.py run them, most of them only at night."""
 import json
 import re
+import secrets
 import unittest
 
 from mesh_reference_test import fits_schema
@@ -14,8 +15,9 @@ FOLDERS = sorted(path for path in EXAMPLES.iterdir() if path.is_dir())
 STRING_OR_COMMENT = re.compile(r'("(?:\\.|[^"\\])*")|(?://|#)[^\n]*|/\*.*?\*/', re.DOTALL)
 
 
-def without_comments(path):
-    return json.loads(STRING_OR_COMMENT.sub(r"\1", path.read_text()))
+def with_keys(path):
+    """A file for several nodes has placeholders, which its README replaces."""
+    return re.sub(r"@\w*KEY@", lambda _: secrets.token_hex(16), path.read_text())
 
 
 class ExamplesTest(unittest.TestCase):
@@ -39,10 +41,11 @@ class ExamplesTest(unittest.TestCase):
         host = self.enterContext(Lab(hosts=1, routed=True)).host(1)
         for folder in FOLDERS:
             with self.subTest(folder.name):
-                mesh = without_comments(folder / "mesh.json")
+                text = with_keys(folder / "mesh.json")
+                mesh = json.loads(STRING_OR_COMMENT.sub(r"\1", text))
                 self.assertEqual(fits_schema([mesh]), [True])
                 node = ["--node", host.name] if "nodes" in mesh else []
-                host.run([BUILD / "agent/balancer/fairlead-balancer", "--static", folder / "mesh.json", "--check", *node])
+                host.run([BUILD / "agent/balancer/fairlead-balancer", "--static", "/dev/stdin", "--check", *node], input=text)
 
 
 if __name__ == "__main__":
