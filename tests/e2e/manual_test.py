@@ -3,8 +3,10 @@
 """
 Runs the shell blocks of README.md and of the pages on installation, the load balancer and the cluster, unchanged and in
 their order. After a block, the test waits for the state that the page promises, and does the steps that the page gives
-in prose. lab/manual.py says where each block runs.
+in prose. lab/manual.py says where each block runs. A Proofreader also compares the outputs that the page shows.
 """
+import contextlib
+import dataclasses
 import json
 import os
 import re
@@ -16,8 +18,24 @@ import unittest
 from support import Http
 from swarm_support import load_images, wait_for
 from lab import manual
+from lab.proofreader import Proofreader, WrongSample, fits
 from lab.reader import PATIENCE_S, PROGRAMS, Reader
 from lab.tools import BUILD, ROOT
+
+FRONT = "10.99.0.200"
+
+
+def unit_command(page, host):
+    """The command line of the balancer's unit, with the options of this page's drop-in."""
+    drop_in, = (block for block in manual.blocks(page) if block.language == "ini")
+    options = re.search(r'OPTIONS=(.*)"', drop_in.text)[1].replace("%H", host.name)
+    command = re.search(r"ExecStart=\S*/(.*)", (BUILD / "agent/static/fairlead-balancer.service").read_text())[1]
+    return command.replace("$OPTIONS", options)
+
+
+def wait_logged(host, text):
+    log = host.folder / "fairlead.log"
+    wait_for(lambda: log.exists() and text in log.read_text(), PATIENCE_S, f"{host.name} logs {text!r}")
 
 
 class ClaimTest(unittest.TestCase):
@@ -45,6 +63,40 @@ class ClaimTest(unittest.TestCase):
     def test_the_packages_have_this_version(self):
         version = subprocess.check_output([BUILD / PROGRAMS[0], "--version"], text=True)
         self.assertIn(re.search(r"\((.*?)[+)]", (ROOT / "debian/changelog").read_text())[1], version)
+
+
+class SampleTest(unittest.TestCase):
+    TABLES = """\
+SERVER      STATE   WEIGHT  ACTIVE  IN      HEALTH
+10.99.0.11  active       1      14  15 B/s  up for 7s: connected
+
+NODE   USABLE  HOLDS
+host1  2 of 2  -
+"""
+
+    def test_only_a_block_without_prose_before_it_is_a_sample(self):
+        for between, sample in (("\n", "yes\n"), ("\nA drawing:\n\n", None), ("\n# Next\n\n", None)):
+            with self.subTest(between=between):
+                typed, _ = manual.parse("README.md", f"```sh\n# on host1\necho yes\n```\n{between}```text\nyes\n```\n")
+                self.assertEqual(typed.sample, sample)
+
+    def test_volatile_parts_may_differ(self):
+        for shown, printed in (("  14", "2000"), ("15 B/s", "3.5 kB/s"), ("7s", "2m"), ("2  -", "2  10.99.0.200")):
+            with self.subTest(printed=printed):
+                self.assertIn(shown, self.TABLES)
+                self.assertTrue(fits(self.TABLES, self.TABLES.replace(shown, printed)))
+
+    def test_all_else_must_be_equal(self):
+        for shown, printed in ((".11", ".12"), ("active", "failed"), (" 1 ", " 2 "), ("ACTIVE", "OPEN  "), ("up for", "down for"),
+                               ("2 of", "1 of"), ("host1", "host2"), ("connected\n", "connected\nwarning\n"), ("host1  2 of 2  -\n", "")):
+            with self.subTest(printed=printed):
+                self.assertFalse(fits(self.TABLES, self.TABLES.replace(shown, printed)))
+
+    def test_dots_leave_out_only_their_place(self):
+        sample = "...\nok peers ...\n0 faults\n"
+        self.assertTrue(fits(sample, "ok mode\nok nic\nok peers 2 of 2\n0 faults\n"))
+        self.assertFalse(fits(sample, "ok mode\nfault peers 1 of 2\n0 faults\n"))
+        self.assertFalse(fits(sample, "ok peers 2 of 2\nwarning sync\n0 faults\n"))
 
 
 class PagesTest(unittest.TestCase):
@@ -100,7 +152,7 @@ class PagesTest(unittest.TestCase):
         self.assertEqual(re.findall(r"host\d(?= +Ready)", said), ["host1", "host2", "host3"])
         self.assertIn(f"alice at {reader.lab.client.ip}", said)
         self.assertEqual(weights(), {"10.99.0.11": 1, "10.99.0.12": 2})
-        refusal, = (block.text for block in manual.blocks("docs/remote.md") if block.language == "text")
+        refusal, = (block.text for block in manual.blocks("docs/remote.md") if block.text.startswith("Error response"))
         monitor = f"DOCKER_CERT_PATH={ca}/monitor {BUILD / PROGRAMS[1]} --tlsverify -H 10.99.0.2 status"
         wait_for(lambda: reader.lab.client.run(monitor, check=False).returncode == 0, PATIENCE_S, "the status is green")
         said = reader.run("Read only")
@@ -120,38 +172,77 @@ class PagesTest(unittest.TestCase):
             self.assertIn("Swarm: inactive", reader.run("Check the installation"))
 
     def test_load_balancer(self):
-        with Reader("docs/tutorial-static-pair.md", hosts=2, servers=2) as reader:
-            hosts, client = reader.lab.hosts, reader.lab.client
+        with Proofreader("docs/tutorial-static-pair.md", hosts=2, servers=2) as reader, contextlib.ExitStack() as stack:
+            (first, second), client = reader.lab.hosts, reader.lab.client
+            self.assertEqual(reader.run("Write the mesh file"), "")
             reader.run("Start")
-            reader.wait_ready()
-            holder, = wait_for(lambda: [host for host in hosts if " holder " in host.fairlead("addresses")], PATIENCE_S, "a holder")
+            wait_logged(first, "this node holds it")
+            reader.run("Start")
+            wait_logged(second, " ready\n")
+            reader.run("Send traffic")
+            reader.look("Look at a node")
+            self.assert_wrong_sample_fails(reader, "2/2", "1/2")
+            reader.look("Look at a node", 4)
+
+            connections = {}
+            while len(connections) < 2:
+                connection = stack.enter_context(Http(client, FRONT, 80))
+                connections[connection.get("/")] = connection
             reader.run("Drain a server")
-            self.assertEqual(reader.servers_at("10.99.0.200"), {("server2", "10.99.0.200")})
+            self.assertRegex(reader.run("Drain a server"), r"drain +1 +[1-9]")
+            self.assertEqual(reader.servers_at(FRONT), {("server2", FRONT)})
             reader.run("Drain a server")
-            self.assertEqual(len(reader.servers_at("10.99.0.200")), 2)
-            self.assertIn("10.99.0.200", reader.run("Lose a balancer"))
-            with Http(client, "10.99.0.200", 80) as connection:
-                before = connection.whoami()
-                source = f"{client.ip}:{connection.socket.getsockname()[1]} "
-                wait_for(lambda: all(re.search(f"{source}.* established", host.fairlead("flows")) for host in hosts), PATIENCE_S,
-                         "both nodes have the connection")
-                holder.run("ip link set eth0 down")
-                wait_for(lambda: any(" holder " in host.fairlead("addresses") for host in hosts if host != holder), PATIENCE_S, "a successor")
-                self.assertEqual(connection.whoami(), before)
-                shutil.copytree(ROOT / "agent/daemon/metrics/monitoring", client.folder / "monitoring")
-                self.assertIn('service="web"} => ', reader.run("Ask Prometheus"))
+            self.assertEqual(len(reader.servers_at(FRONT)), 2)
+
+            before = connection.whoami()
+            source = f"{client.ip}:{connection.socket.getsockname()[1]} "
+            wait_for(lambda: re.search(f"{source}.* established", second.fairlead("flows")), PATIENCE_S, "host2 has the connection")
+            first.run("ip link set eth0 down")
+            wait_logged(second, "this node holds it")
+            self.assertEqual(connection.whoami(), before)
+            self.assertRegex(reader.run("Lose a balancer"), "holder +eth0 +host2")
+            reader.look("Lose a balancer")
+
+            self.return_under_systemd(reader, first)
+            self.assertIn(" holder ", second.fairlead("addresses"))
+            shutil.copytree(ROOT / "agent/daemon/metrics/monitoring", client.folder / "monitoring")
+            reader.run("Ask Prometheus")
+            wait_for(lambda: client.output("promtool query instant http://localhost:9091 up").count("=> 1 ") == 2, PATIENCE_S,
+                     "Prometheus reads both nodes")
+
+    def assert_wrong_sample_fails(self, reader, right, wrong):
+        """Types the next block with a changed sample, and leaves it to be typed again."""
+        block = reader.left[0]
+        reader.left.insert(0, dataclasses.replace(block, sample=block.sample.replace(right, wrong)))
+        self.assertRaises(WrongSample, reader.run, block.heading)
+
+    @staticmethod
+    def return_under_systemd(reader, host):
+        """The daemon gets the command line that the unit and the tutorial's drop-in give it."""
+        host.run("kill $(pidof fairlead-balancer)")
+        wait_for(lambda: host.run("pidof fairlead-balancer", check=False).returncode, PATIENCE_S, "the daemon has ended")
+        host.run("ip link set eth0 up; rm fairlead.log", cwd=host.folder)
+        reader.shell(host, f"{unit_command('docs/tutorial-static-pair.md', host)} 2> fairlead.log &", "the unit")
+        wait_logged(host, " ready\n")
 
     def test_balancers(self):
-        with Reader("docs/tutorial-cluster.md", hosts=3, servers=2) as reader:
+        with Proofreader("docs/tutorial-cluster.md", hosts=3, servers=2) as reader:
             reader.run("Create it")
             for host in reader.lab.hosts:
                 host.engine.start()
             reader.create_cluster("Create it")
-            self.assertNotIn("warning", reader.run("Apply a file"))
-            wait_for(lambda: len(reader.servers_at("10.99.0.200")) == 2, PATIENCE_S, "both servers answer")
-            self.assertRegex(reader.run("Change servers"), "10.99.0.12 .* 3 of 3 nodes")
+            reader.run("Apply a file")
+            wait_for(lambda: len(reader.servers_at(FRONT)) == 2, PATIENCE_S, "both servers answer")
+            reader.run("Apply a file")
+            self.assertNotIn("tc-filters", reader.look("Look at the cluster", 5))
+            reader.run("Change servers")
+            reader.look("Change servers", 2)
+            reader.run("Undo a mistake", 2)
+            wait_for(lambda: len(reader.servers_at(FRONT)) == 2, PATIENCE_S, "both servers answer again")
+            reader.machines["server2"].programs.stop()
+            self.assertEqual(reader.servers_at(FRONT), {("server1", FRONT)})
+            reader.look("Lose a server")
             self.assertEqual(reader.run("The HTTP API").count("applied"), 3)
-            self.assertNotIn("tc-filters", reader.lab.host(1).fairlead("doctor"))
 
     def test_namespaces(self):
         with Reader("docs/namespaces.md", hosts=2) as reader:
@@ -190,10 +281,7 @@ class PagesTest(unittest.TestCase):
 
             reader.run("Stop forwarding")
             self.assertEqual(reader.lab.client.curl(f"http://{first.ip}:8000/", check=False), "")
-            drop_in, = (block for block in manual.blocks("docs/install.md") if block.language == "ini")
-            options = re.search(r'OPTIONS=(.*)"', drop_in.text)[1].replace("%H", first.name)
-            command = re.search(r"ExecStart=\S*/(.*)", (BUILD / "agent/static/fairlead-balancer.service").read_text())[1]
-            reader.shell(first, f"{command.replace('$OPTIONS', options)} --check", drop_in)
+            reader.shell(first, f"{unit_command('docs/install.md', first)} --check", "the unit")
 
     def test_cluster(self):
         with Reader("docs/tutorial-containers.md", hosts=3) as reader:

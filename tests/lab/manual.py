@@ -5,6 +5,8 @@ The shell blocks of the manual, for the tests that run them. `manual.py RUNNER` 
 
 A block whose first line is "# on host1 and host2" runs on these machines of the lab. Every other block needs a whole
 machine, and ELSEWHERE must name its runner.
+
+A text block that follows a block with no prose between them is its sample output, which proofreader.py compares.
 """
 import contextlib
 import dataclasses
@@ -42,6 +44,7 @@ class Block:
     heading: str
     language: str
     text: str
+    sample: str | None = None
 
     @property
     def machines(self):
@@ -54,13 +57,18 @@ class Block:
 
 
 def parse(page, text):
-    heading, found = "", []
+    heading, found, last_end = "", [], 0
     for part in PART.finditer(text):
         if part["heading"]:
             heading = part["heading"]
-        else:
-            found.append(Block(page, text.count("\n", 0, part.start()) + 1, heading, part["language"],
-                               re.sub(f"(?m)^{part['indent']}", "", part["text"])))
+            continue
+        block = Block(page, text.count("\n", 0, part.start()) + 1, heading, part["language"],
+                      re.sub(f"(?m)^{part['indent']}", "", part["text"]))
+        follows_a_block = found and text[last_end:part.start()].isspace()
+        if follows_a_block and block.language == "text":
+            found[-1] = dataclasses.replace(found[-1], sample=block.text)
+        found.append(block)
+        last_end = part.end()
     return found
 
 
