@@ -133,7 +133,7 @@ groups:
           summary: "{{ $labels.instance }} counts {{ $value | humanize }} SYNs/s as {{ $labels.verdict }}"
           description: >-
             Sent: a task's SYN queue is full, and the node answers with SYN cookies. Declined: the node cannot make them
-            for a task. The manual's page floods.md has the reasons.
+            for a task. The manual has the reasons: floods.md#why-the-node-declines-a-cookie
       - alert: FairleadPacketsDropped
         expr: sum by (instance, reason) (rate(fairlead_dropped_packets_total{reason!~"access|rate|flow_full|search|search_budget|source_ports|server_flows|server_stale"}[5m])) > 10
         for: 5m
