@@ -6,9 +6,9 @@ import re
 import secrets
 import unittest
 
-from mesh_reference_test import fits_schema
 from support import BUILD, Lab
 from lab.examples import EXAMPLES, steps
+from lab.mesh_reference import fits_schema
 from lab.tools import ROOT
 
 FOLDERS = sorted(path for path in EXAMPLES.iterdir() if path.is_dir())
