@@ -232,8 +232,11 @@ class DefaultsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.host = cls.enterClassContext(Lab(hosts=1)).hosts[0]
-        cls.host.start_daemon({"services": []})
-        cls.names, cls.old_pools = (f"s{number}" for number in itertools.count()), set()
+        cls.host.start_daemon(file_with(KEYS["server"]["weight"]))
+
+    def setUp(self):
+        self.names, self.old_pools = (f"s{number}" for number in itertools.count()), set()
+        self.new_pools()
 
     def requests(self, name):
         """The type and the digest of the server's check. The file follows the tables."""
@@ -259,8 +262,9 @@ class DefaultsTest(unittest.TestCase):
             return check(self.host, json.dumps(mesh)).stderr
         mesh["services"][0]["name"] = name
         self.host.reload(mesh)
-        has_servers = "node" not in mesh["services"][0]["backends"][0]
-        pools = wait_for(self.new_pools, 10, f"{name} has a pool") if has_servers else []
+        # reload() also returns at the "applied" that follows the absent peer's silence.
+        wait_for(lambda: json.dumps(name) in self.host.output("cat /run/fairlead/applied"), 10, f"{name} is in force")
+        pools = self.new_pools()
         if key.owner == "check":
             return self.requests(name)
         return pools, self.rows("services", "name", name), self.rows("backends", "service", name)

@@ -13,6 +13,7 @@ import mesh_schema  # noqa: E402
 
 KEYS = {name: {key.name: key for key in mesh_keys.keys_of(name)} for name in mesh_keys.OBJECTS}
 SCHEMA = mesh_schema.schema()
+CHECK_S = 170  # for a file with 65,535 services, on a busy machine
 VALIDATE = """import json, sys, jsonschema
 schema, files = json.load(sys.stdin)
 jsonschema.Draft7Validator.check_schema(schema)
@@ -29,7 +30,8 @@ def fits_schema(files):
 
 
 def check(host, text, *options):
-    return host.run([BUILD / "agent/balancer/fairlead-balancer", "--static", "/dev/stdin", "--check", *options], input=text, check=False)
+    command = [BUILD / "agent/balancer/fairlead-balancer", "--static", "/dev/stdin", "--check", *options]
+    return host.run(command, input=text, check=False, timeout=CHECK_S)
 
 
 def refusal(host, text, *options):

@@ -132,7 +132,7 @@ def ranges(shape: Shape) -> Iterator[str]:
     if "maximum" in shape:
         yield span(shape, "minimum", "maximum")
     if "maxLength" in shape:
-        yield span(shape, "minLength", "maxLength") + " bytes"
+        yield span(shape, "minLength", "maxLength") + " characters"
     if "maxItems" in shape:
         entries = f"{shape['items']['object']}s" if "object" in shape["items"] else "entries"
         yield f"{span(shape, 'minItems', 'maxItems')} {entries}"
