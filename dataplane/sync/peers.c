@@ -152,12 +152,12 @@ static void allow_for_drift(struct sync_peer *p)
 
 static void take_frame(struct sync_peers *all, struct sync_peer *p, const struct frame *frame)
 {
-	const int64_t offset_ms = (int64_t)(now_of(all) - frame->sent_ms);
+	const uint64_t offset_ms = now_of(all) - frame->sent_ms;
 	uint32_t origin;
 
 	if (frame->type == FRAME_PROOF)
 		p->from_id = frame->value;
-	if (frame->type == FRAME_PROOF || offset_ms < p->offset_ms)
+	if (frame->type == FRAME_PROOF || (int64_t)(offset_ms - p->offset_ms) < 0)
 		p->offset_ms = offset_ms;
 	origin = copies_origin(&all->copies, p->from_id);
 	switch (frame->type) {
@@ -172,13 +172,13 @@ static void take_frame(struct sync_peers *all, struct sync_peer *p, const struct
 	case FRAME_COMPLETE:
 		copies_purge(&all->copies, origin);
 		status_of(all, p)->state = DP_SYNC_CURRENT;
-		p->scan_ms = frame->sent_ms + (uint64_t)p->offset_ms;
+		p->scan_ms = frame->sent_ms + p->offset_ms;
 		break;
 	case FRAME_SCANNED:
 		if (status_of(all, p)->state != DP_SYNC_CURRENT)
 			break;
 		p->scan = frame->value;
-		p->scan_ms = frame->sent_ms + (uint64_t)p->offset_ms;
+		p->scan_ms = frame->sent_ms + p->offset_ms;
 		allow_for_drift(p);
 		p->acked_ms = 0;
 		break;

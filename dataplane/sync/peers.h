@@ -20,7 +20,7 @@ struct sync_peer {
 	/* Of the copies from it. */
 	uint64_t from_id, dial_ms, acked_ms, renew_ms;
 	uint64_t scan, scan_ms, drifted_ms;
-	int64_t offset_ms; /* from its clock to this node's, by its quickest frame */
+	uint64_t offset_ms; /* from its clock to this node's, by its quickest frame; it wraps around */
 	/* Of those to it. */
 	uint64_t to_id, acked_scan;
 	uint64_t confirmed_ms;      /* when it last acknowledged a new scan */
