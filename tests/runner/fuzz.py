@@ -19,9 +19,14 @@ SECONDS = int(os.environ.get("FL_FUZZ_SECONDS", 5))
 FLAGS = ["-g", "-O1", "-std=gnu11", "-D_GNU_SOURCE", "-DLB_NO_FORCED_INLINE", '-DFL_VERSION="fuzz"', "-fno-strict-aliasing",
          "-fno-sanitize-recover=all"]
 SANITIZERS = "address,undefined"
-# Pure code only, into an archive: the linker takes what a target needs of it.
+# Code that is pure, or that needs only the calls of OFFLINE, into an archive: the linker takes what a target needs of it.
 LIBRARY = ("lbtables/**/*.c", "raft/*/*.c", "tests/unit/raft/disk/fake_disk.c",
-           "tests/unit/lbtables/director/bed.c",
+           *(f"tests/unit/lbtables/{name}.c" for name in ("director/bed", "director/families", "announce/network", "announce/nodes")),
+           "tests/fuzz/copies_audit.c", "tests/fuzz/offline.c",
+           *(f"dataplane/sync/{name}.c" for name in ("board", "channel", "fitness", "lending", "peers", "probes", "roster",
+                                                     "succession")),
+           *(f"agent/resolver/{name}.c" for name in ("lookup", "name", "questions", "records", "resolver", "servers", "settings")),
+           "agent/checks/attempt.c", "agent/checks/socket.c",
            *(f"control/{name}/*.c" for name in ("base", "json", "store", "allocator", "scheduler", "orchestrator", "mesh", "ca",
                                                 "link", "membership", "attachment", "dispatcher")),
            *(f"control/api/{name}.c" for name in ("version", "escape", "path", "query", "filters", "media_type", "pattern",
@@ -35,7 +40,11 @@ LIBRARY = ("lbtables/**/*.c", "raft/*/*.c", "tests/unit/raft/disk/fake_disk.c",
                                                   "layer_entry", "tar/split")),
            "dataplane/outliers/report.c", "agent/import/*.c", "agent/import/*/*.c",
            "perf/load_answer.c", "agent/log/entry.c", "agent/oci/passwd.c", "agent/network/access_file.c",
-           *(f"agent/dns/{name}.c" for name in ("answer", "cache", "fair_share", "message", "zone")))
+           *(f"agent/dns/{name}.c" for name in ("answer", "cache", "entries", "exchange", "fair_share", "lookup", "message",
+                                                "poller", "upstream", "zone")))
+OFFLINE = ("accept4", "bind", "clock_gettime", "connect", "listen", "socket", "timerfd_settime")  # tests/fuzz/offline.h
+# The calls that the linker redirects in a target.
+WRAPPED = {"copies_fuzz": OFFLINE, "dns_check_fuzz": OFFLINE, "election_fuzz": ("network_send",), "resolver_fuzz": OFFLINE}
 PROTO = ("control/proto", "raft/proto")  # .proto files: compiled by protoc-c first
 PACKAGES = ("jansson", "libcrypto", "libprotobuf-c", "libarchive", "zlib", "libpcre2-8")
 MEMORY_MIB_MAX = 2048
@@ -112,7 +121,8 @@ def _make_archive(compiler, folder, pool):
 def _run(path, compiler, folder, archive):
     name, program = f"fuzz/{path.stem}", folder / path.stem
     libraries = subprocess.run(["pkg-config", "--libs", *PACKAGES], stdout=subprocess.PIPE, text=True)
-    built = command.run([compiler, *_flags(folder), f"-fsanitize=fuzzer,{SANITIZERS}", path, archive, "-o",
+    wraps = [f"-Wl,--wrap={call}" for call in WRAPPED.get(path.stem, ())]
+    built = command.run([compiler, *_flags(folder), f"-fsanitize=fuzzer,{SANITIZERS}", path, archive, *wraps, "-o",
                          program, *libraries.stdout.split(), "-lm", "-lpthread", "-lresolv"], 300)
     if not built.ok:
         return Result(name, "failed", built.seconds, built.output)
