@@ -46,7 +46,7 @@ dataplane_dep = declare_dependency(link_with: dataplane,
   dependencies: [maps_dep, xdp_dep, netlink_client_dep])
 subdir('user')
 subdir('library')
-install_data('announce/examples/bird.conf', 'announce/examples/frr.conf',
+install_data('../examples/ecmp-bird/bird.conf', '../examples/ecmp-bird/frr.conf',
   install_dir: get_option('datadir') / 'fairlead/examples')
 if dpdk_dep.found()
   subdir('dpdk')
