@@ -16,6 +16,7 @@ import sys
 import unittest
 
 from support import BUILD, Http, start_lab, wait_for
+from lab import manual
 from lab.servers import HTTP, Farm
 
 COMPILERS = {"c": ["gcc", "-x", "c", "-std=c11"], "c++": ["g++", "-x", "c++", "-std=c++11"]}
@@ -52,6 +53,7 @@ class LibraryTest(unittest.TestCase):
                     env={**os.environ, "PKG_CONFIG_LIBDIR": str(pc.parent), "PKG_CONFIG_SYSROOT_DIR": str(cls.root)}).split()
         options = json.loads((pathlib.Path(BUILD) / "meson-info/intro-buildoptions.json").read_text(encoding="utf-8"))
         flags += [f"-fsanitize={one['value']}" for one in options if one["name"] == "b_sanitize" and one["value"] != "none"]
+        cls.flags = flags
         for source in cls.root.rglob("share/fairlead/examples/*.c"):
             for language, compiler in COMPILERS.items():
                 run([*compiler, *STRICT, source, "-o", f"{source.stem}-{language}", *flags], cwd=cls.root)
@@ -74,6 +76,17 @@ class LibraryTest(unittest.TestCase):
                 said = balancer.communicate(timeout=WAIT_S)[0]
                 self.assertEqual(said, "".join(f"{server.ip}: answered {CONNECTIONS // 2} connections\n" for server in servers))
                 self.assertEqual(balancer.returncode, 0)
+
+    def test_the_first_program_of_the_manual(self):
+        node, program = self.lab.host(1), self.root / "first"
+        source, = (block.text for block in manual.blocks("docs/embedding.md") if "int main" in block.text)
+        run([*COMPILERS["c"], *STRICT, "-", "-o", program, *self.flags], input=source)
+        with node.popen(["env", f"LD_LIBRARY_PATH={self.libdir}", program], text=True, stdin=subprocess.PIPE,
+                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as first:
+            self.assertRegex(first.stdout.readline(), "^forwarding")
+            flows = self.lab.client.flows(f"{node.ip}:8000", 2, timeout=WAIT_S, wait_ms=WAIT_S * 1000)
+            self.assertEqual(flows.answers, {"web1": 1, "web2": 1})
+            self.assertEqual((first.communicate(timeout=WAIT_S)[0], first.returncode), ("2 connections\n", 0))
 
     def test_the_controller_forwards_through_its_own_death(self):
         node, listed, (one, two) = self.lab.host(1), self.lab.dir / "servers", self.servers
