@@ -21,9 +21,9 @@ def pronouns_per_thousand(text):
 
 class WordingTest(unittest.TestCase):
     def test_pages_have_few_vague_pronouns(self):
-        pages = [ROOT / "README.md", *files(ROOT / "docs", ".md")]
+        pages = [ROOT / "README.md", *files(ROOT / "docs", ".md"), *files(ROOT / "examples", ".md")]
         self.assertIn(ROOT / "docs/install.md", pages)
-        rates = {page.name: pronouns_per_thousand(page.read_text()) for page in pages}
+        rates = {str(page.relative_to(ROOT)): pronouns_per_thousand(page.read_text()) for page in pages}
         self.assertEqual({name: round(rate, 1) for name, rate in rates.items() if rate > PER_THOUSAND_MAX}, {},
                          f"times in 1,000 words that a page says {', '.join(PRONOUNS)}: name the actor or the thing")
 

@@ -140,6 +140,9 @@ LONGER = (
     "e2e/edge_test.NodeTest.test_neighbours_*",  # unit test neighbours
     "e2e/ejection_test",  # balancing_test
     "e2e/empty_slots_test.EmptySlots.test_arrays_*",  # test_each_slot
+    *(f"e2e/example_{name}_test" for name in (  # example_web_proxy_protocol_test, examples_test
+        "dns_syslog", "ecmp_bird", "keepalived_pair", "kubernetes_api", "nat_gateway", "postgresql", "quic")),
+    "e2e/example_web_proxy_protocol_test.WebTest.test_static_mode",  # test_cluster
     "e2e/failing_servers_test.*Ipv6*",  # ClusterTest
     "e2e/failing_servers_test.ClusterTest.test_probes_whose_*",  # test_server_admits_the_nodes_but_not_the_source
     "e2e/failing_servers_test.ClusterTest.test_server_returns_although_*",  # unit test outlier
@@ -173,6 +176,7 @@ LONGER = (
     "e2e/ipv6_test.Ipv6Test.test_connections_outlive_*",  # real_servers6_test.RestartTest, ipv6_nodes_test
     "e2e/ipv6_views_test",  # unit test show_ipv6
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
+    "e2e/mesh_values_test.ValuesTest.test_most_services",  # test_each_bound_is_the_last_good_value
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest
     "e2e/mtu_test.NetworkOptionTest",  # MixedTest

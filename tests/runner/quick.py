@@ -19,6 +19,7 @@ AREAS = {
     "dataplane/dpdk": ("e2e/dpdk_test.DpdkSymmetricTest", "e2e/dpdk_servers_test"),
     "dataplane/library": ("e2e/library_test",),
     "dataplane/user": ("e2e/library_test",),
+    "examples": ("e2e/examples_test",),
     "agent/balancer": ("e2e/small_node_test",),
     "agent/checks": ("e2e/server_views_test",),
     "agent/cli": ("e2e/cli_test", "e2e/env_file_test"),
