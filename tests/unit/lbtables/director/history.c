@@ -3,6 +3,9 @@
 
 #include <arpa/inet.h>
 #include <stdlib.h>
+#include <sys/param.h>
+
+#include "lbtables/director/lb_conn.h"
 
 enum { MACHINES = 6, CLIENTS = 8, PORTS = 4, SLOTS = CLIENTS * PORTS * 2 * HISTORY_SERVICES * 2, RESTS_MAX = 4096, GONE = 0xff };
 
@@ -104,6 +107,37 @@ static bool is_one_way(const struct slot *c)
 	return c->seen.forward >= LB_FORWARD_DR;
 }
 
+static struct lb_conn request_key(const struct slot *c)
+{
+	return (struct lb_conn){.addrs = (uint64_t)htonl(c->tuple.daddr) << 32 | htonl(c->tuple.saddr),
+				.ports = (uint32_t)htons(c->tuple.dport) << 16 | htons(c->tuple.sport),
+				.word = LB_CONN_LIVE};
+}
+
+static struct lb_conn reply_key(const struct slot *c)
+{
+	const uint32_t server = c->seen.forward == LB_FORWARD_LOCAL ? 0 : c->seen.server;
+
+	return (struct lb_conn){.addrs = (uint64_t)htonl(c->seen.tuple.saddr) << 32 | htonl(server),
+				.ports = (uint32_t)htons(c->seen.tuple.sport) << 16 | htons(c->seen.tuple.dport),
+				.word = LB_CONN_LIVE | LB_CONN_REPLY};
+}
+
+/* Also a table with room has a crowded group now and then, where a closed connection's entries give way sooner. */
+static uint32_t closed_promise_s(const struct history *h, const struct slot *c)
+{
+	const struct lb_director_tables *t = &h->bed->tables.director;
+	const struct lb_conn keys[] = {request_key(c), reply_key(c)};
+	uint32_t used = 0;
+
+	for (uint32_t i = 0; i < 4; i++) {
+		const uint32_t group = lb_conn_group(t->director, lb_conn_hash(t->director, &keys[i / 2]), i % 2);
+
+		used = MAX(used, lb_tags_used(t->tags[group]));
+	}
+	return used <= LB_CONN_CROWDED ? 60 : 60 >> (used - LB_CONN_CROWDED);
+}
+
 /* For how many idle seconds the director keeps the flow, at least. */
 static uint32_t promise_s(const struct history *h, const struct slot *c)
 {
@@ -111,6 +145,8 @@ static uint32_t promise_s(const struct history *h, const struct slot *c)
 
 	if (c->udp)
 		return scarce ? 4 : h->udp_s; /* site_test.c holds a scarce port to its whole timeout */
+	if (c->fin_client && c->fin_server && !scarce)
+		return closed_promise_s(h, c);
 	if (c->phase != OPEN || (c->fin_client && (c->fin_server || is_one_way(c))))
 		return scarce ? 1 : 60;
 	if (is_one_way(c) ? h->options.crowded : c->fin_client || c->fin_server)
@@ -122,19 +158,16 @@ static uint32_t promise_s(const struct history *h, const struct slot *c)
 static bool has_given_way(const struct history *h, const struct slot *c)
 {
 	const struct lb_director_tables *t = &h->bed->tables.director;
-	const uint64_t addrs = (uint64_t)htonl(c->tuple.daddr) << 32 | htonl(c->tuple.saddr);
-	const uint32_t ports = (uint32_t)htons(c->tuple.dport) << 16 | htons(c->tuple.sport);
+	const struct lb_conn own = request_key(c), mate = reply_key(c);
 	bool request = false, reply = is_one_way(c);
 
 	if (c->udp || c->phase == OPEN || !(h->options.crowded || h->options.few_ports))
 		return false;
 	for (const struct lb_conn *e = t->conns; e < t->conns + (size_t)t->groups * LB_CONN_WAYS; e++) {
-		request |= (e->word & LB_CONN_KIND) == LB_CONN_LIVE && e->addrs == addrs && e->ports == ports;
-		reply |= (e->word & LB_CONN_KIND) == (LB_CONN_LIVE | LB_CONN_REPLY) && e->to_addrs == (addrs << 32 | addrs >> 32) &&
-			 e->to_ports == (ports << 16 | ports >> 16) &&
-			 e->ports == ((uint32_t)htons(c->seen.tuple.sport) << 16 | htons(c->seen.tuple.dport)) &&
-			 e->addrs == ((uint64_t)htonl(c->seen.tuple.saddr) << 32 |
-				      (c->seen.forward == LB_FORWARD_LOCAL ? 0 : htonl(c->seen.server)));
+		const bool leads_back = e->to_addrs == lb_swap_addrs(own.addrs) && e->to_ports == lb_swap_ports(own.ports);
+
+		request |= (e->word & LB_CONN_KIND) == own.word && lb_conn_has_key(e, &own);
+		reply |= (e->word & LB_CONN_KIND) == mate.word && lb_conn_has_key(e, &mate) && leads_back;
 	}
 	return !request || !reply;
 }
@@ -528,6 +561,9 @@ static void reload(struct history *h)
 /* A sweep may take UDP flows off a draining server, with their bindings. ends_test.c holds it to the times. */
 static void sweep(struct history *h)
 {
+	for (struct slot *c = h->slots; c < h->slots + SLOTS; c++) /* the sweep hides which groups were crowded */
+		if (c->phase == OPEN && c->fin_client && c->fin_server && !is_alive(h, c))
+			end(c, true);
 	bed_sweep(h->bed);
 	for (struct slot *c = h->slots; c < h->slots + SLOTS; c++) {
 		if (!c->udp || !bed_is_forwarded(&c->seen) || state_of(c->service, &c->seen) != LB_SERVER_DRAIN)
