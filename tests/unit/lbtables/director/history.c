@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <sys/param.h>
 
-#include "lbtables/director/lb_conn.h"
+#include "lbtables/director/lb_director_host.h"
 
 enum { MACHINES = 6, CLIENTS = 8, PORTS = 4, SLOTS = CLIENTS * PORTS * 2 * HISTORY_SERVICES * 2, RESTS_MAX = 4096, GONE = 0xff };
 
