@@ -34,6 +34,12 @@ static void plan_free(struct mesh_apply *mesh)
 	mesh->planned = NULL;
 }
 
+/* For rings or backends, for servers, for the addresses of a port, or for access rules. */
+static bool is_lack_of_room(int err)
+{
+	return err == -ENOSPC || err == -EMFILE || err == -EMLINK || err == -E2BIG;
+}
+
 /* The first server needs other programs. */
 static void plan_servers(struct mesh_apply *mesh)
 {
@@ -45,7 +51,7 @@ static void plan_servers(struct mesh_apply *mesh)
 	if (has_servers && !mesh->options.dataplane.servers)
 		mesh_thread_let_go(&mesh->thread);
 	/* The managers have seen the servers fit into empty tables, but not beside those that they replace. */
-	mesh->plan.dp.makes_room = has_servers && (mesh->error.code == -ENOSPC || mesh->error.code == -EMFILE);
+	mesh->plan.dp.makes_room = has_servers && is_lack_of_room(mesh->error.code);
 	mesh->options.dataplane.servers |= has_servers;
 	mesh->names.stale |= mesh->options.dataplane.servers;
 }

@@ -8,6 +8,7 @@ import socket
 import time
 import unittest
 
+from balancers import Cluster
 from dpdk_test import needs_dpdk
 from premises import Premises
 from support import CommandError, connect, send_until_answered
@@ -82,9 +83,26 @@ class LimitsTest(Files, unittest.TestCase):
                                 ([with_ports(many(1, 1)[0], "1024-65535")], "ip_local_port_range")):
             self.assertIn(words, self.load(services))
 
+    def test_service_of_all_addresses_narrows_at_a_full_port(self):
+        services = at_addresses(1024, 1)
+        for narrowing in services[0], services[-1]:
+            self.assertEqual(self.load([{key: value for key, value in narrowing.items() if key != "addresses"}]), "")
+            self.assertEqual(self.load(services), "")
+
     def test_all_ipv6_addresses_fit(self):
         self.assertEqual(self.load(at_addresses(ADDRESSES6_MAX - 1, 16, prefix="ipv6")), "")
         self.assertIn("IPv6 addresses", self.load(at_addresses(ADDRESSES6_MAX, 16, prefix="ipv6")))
+
+
+class ClusterLimitsTest(Cluster, unittest.TestCase):
+    hosts = managers = 1
+    watch_loops = False  # the check of the whole file holds a loop for longer than the lab allows
+
+    def test_a_full_port_changes_all_its_addresses(self):
+        self.node.run(f"ip route add {NOWHERE} via {self.two.ip}")
+        for name, prefix in ("a", "10.65"), ("b", "10.66"):
+            self.apply(at_addresses(1024, 1, name, prefix), "--prune")
+            self.assertEqual(self.node.fairlead("services").count(f" {prefix}."), 1024)
 
 
 class RangesTest(Files, unittest.TestCase):

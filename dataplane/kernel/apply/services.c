@@ -240,9 +240,26 @@ static int close_others(const struct services_writer *w, struct published *all, 
 	return err;
 }
 
-/* Notes those frontends of a port that the service has already. */
+/* How many addresses the mesh's services name at each port. The caller frees the array. */
+static uint32_t *count_addresses(const struct dp_mesh *mesh)
+{
+	uint32_t *counts = calloc(2 * LB_PORTS_MAX, sizeof(*counts));
+
+	for (const struct dp_service *s = mesh->services; counts && s < mesh->services + mesh->service_count; s++) {
+		for (struct port_cursor at = {0}; next_port(s, &at);) {
+			counts[index_of(&at.port, LB_FAMILY_IPV4)] += s->balancing.address_count;
+			counts[index_of(&at.port, LB_FAMILY_IPV6)] += s->balancing.address6_count;
+		}
+	}
+	return counts;
+}
+
+/*
+ * Notes those frontends of a port that the service has already. Its frontend for all addresses serves its new addresses until
+ * they have their own, unless the port has no room for both. named: of count_addresses.
+ */
 static void note_staying(const struct services_writer *w, const struct dp_service *s, struct dp_port p, enum lb_family family,
-			 struct published *all)
+			 const uint32_t *named, struct published *all)
 {
 	const uint32_t index = index_of(&p, family);
 	struct tables_addresses at;
@@ -256,6 +273,8 @@ static void note_staying(const struct services_writer *w, const struct dp_servic
 
 		if (!f.port.ring || w->layout->rings[f.port.ring].service != (uint32_t)ring_name(s->name, strlen(s->name)))
 			continue;
+		if (f.address_be != tables_address(&at, i) && named[index] >= LB_FRONTENDS_MAX)
+			continue;
 		all->frontends[all->count++] = tables_frontend_key(index, f.address_be);
 		all->ports[index / 64] |= 1ULL << (index % 64);
 	}
@@ -266,11 +285,15 @@ static int make_room(const struct services_writer *w, const struct dp_mesh *mesh
 {
 	struct lb_director_tables *director = w->layout->director.director ? &w->layout->director : NULL;
 	struct published *all = published_new(mesh);
+	uint32_t *named = count_addresses(mesh);
 	uint64_t pools[LB_POOLS_MAX / 64] = {0};
 	int err;
 
-	if (!all)
+	if (!all || !named) {
+		free(named);
+		free(all);
 		return -ENOMEM;
+	}
 	memset(all->ports, 0, sizeof(all->ports));
 	for (const struct dp_service *s = mesh->services; s < mesh->services + mesh->service_count; s++) {
 		const struct director_service servers = mesh_parts_pool(s);
@@ -280,9 +303,10 @@ static int make_room(const struct services_writer *w, const struct dp_mesh *mesh
 		for (struct port_cursor at = {0}; next_port(s, &at);)
 			for (enum lb_family family = LB_FAMILY_IPV4; family <= LB_FAMILY_IPV6; family++)
 				if (dp_port_families(mesh, s, &at.port) >> family & 1)
-					note_staying(w, s, at.port, family, all);
+					note_staying(w, s, at.port, family, named, all);
 	}
 	err = close_others(w, all, error);
+	free(named);
 	free(all);
 	tables_forget_access(w->tables);
 	compiled_fail(w->compiled);
