@@ -120,7 +120,7 @@ static void try_services(const struct director *d, struct mesh *mesh, uint32_t f
 		warn_of_others(d, mesh, first, taken);
 }
 
-/* As `fairleadd --check` does for a file. The proposed pools come after those that they leave alone. */
+/* As `fairleadd --check` does for a file. The proposed pools come after those that the change leaves alone. */
 static void try_proposal(struct director *d, const Fl__Survey *question, json_t *services)
 {
 	AUTO_FREE struct pool *all = calloc(d->pool_count + question->n_proposal, sizeof(*all));
@@ -140,6 +140,8 @@ static void try_proposal(struct director *d, const Fl__Survey *question, json_t 
 		if (proposed[i].file)
 			json_object_set_new(names, proposed[i].file->services->name, json_true());
 	}
+	for (size_t i = 0; i < question->n_removed; i++)
+		json_object_set_new(names, question->removed[i], json_true());
 	for (size_t i = 0; i < d->pool_count; i++)
 		if (d->pools[i].file && !json_object_get(names, d->pools[i].file->services->name))
 			all[i] = d->pools[i];

@@ -69,6 +69,16 @@ class CommandsTest(Cluster, unittest.TestCase):
                 self.assertEqual(self.apply(exported.pop("services"), "--dry-run", "--prune", **exported), "no difference\n")
         self.apply([], "--prune", families=["ipv4"])
 
+    def test_a_pruned_service_stands_in_nothings_way(self):
+        """A dr service's address cannot be another's source."""
+        old = self.web(self.one, name="old", port=HTTP, addresses=[FRONT], announce="arp", forward="dr")
+        new = self.web(addresses=[FRONT], announce="arp", sources=[FRONT])
+        self.apply([old])
+        self.assertIn("dr or tunnel", self.apply([new], refused=True))
+        self.assertIn("- old\n", self.apply([new], "--prune"))
+        wait_for(lambda: body_of(self.client, FRONT, 8000), WAIT_S, "the new service answers")
+        self.assertIn("- web\n", self.run_on(None, "rollback").stdout)
+
     def test_dry_run_prune_and_exchanged_ports(self):
         first, second = self.web(self.one, name="first"), self.web(self.two, name="second", port=8001)
         self.apply([first, second])

@@ -28,6 +28,8 @@ void change_clear(struct change *c)
 	while (c->proposal_count)
 		fl__mesh_pool__free_unpacked(c->proposal[--c->proposal_count], NULL);
 	free((void *)steal_ptr(&c->proposal));
+	free((void *)steal_ptr(&c->gone));
+	c->gone_count = 0;
 }
 
 void change_name(struct change *c, const char *format, ...)

@@ -39,6 +39,8 @@ struct change {
 	json_t *lines, *warnings;
 	Fl__MeshPool **proposal; /* for the nodes to try */
 	size_t proposal_count;
+	const char **gone; /* and the services that they are to leave out meanwhile: keys of `removed` */
+	size_t gone_count;
 	struct error error;
 };
 

@@ -292,6 +292,12 @@ static void plan(uv_work_t *work)
 	store_view_release(steal_ptr(&c->view));
 }
 
+static Fl__Survey proposal_of(const struct change *c)
+{
+	return (Fl__Survey){
+	    .proposal = c->proposal, .n_proposal = c->proposal_count, .removed = (char **)c->gone, .n_removed = c->gone_count};
+}
+
 static void on_planned(uv_work_t *work, int status)
 {
 	struct job *job = work->data;
@@ -303,7 +309,7 @@ static void on_planned(uv_work_t *work, int status)
 	else if (job->change.error.code)
 		job_fail(job);
 	else if (job->change.proposal_count && !job->objections)
-		job_survey(job, (Fl__Survey){.proposal = job->change.proposal, .n_proposal = job->change.proposal_count}, commit);
+		job_survey(job, proposal_of(&job->change), commit);
 	else
 		commit(job, manager_view(job->api->engine->manager));
 }

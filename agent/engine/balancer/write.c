@@ -267,6 +267,17 @@ static int propose(struct change *c, const struct store_view *after, json_t *ent
 	return 0;
 }
 
+static int propose_removals(struct change *c)
+{
+	const char *name;
+	json_t *value;
+
+	json_object_foreach (c->removed, name, value)
+		if (!ARRAY_ADD(c->gone, c->gone_count, name))
+			return -ENOMEM;
+	return 0;
+}
+
 static int review(struct change *c, const struct store_view *after, bool has_new_settings)
 {
 	AUTO_JSON json_t *was = file_export(c->view, c->touched, NULL), *is = file_export(after, c->touched, NULL);
@@ -276,6 +287,8 @@ static int review(struct change *c, const struct store_view *after, bool has_new
 	json_array_foreach (json_object_get(c->file, "services"), i, entry)
 		if ((has_new_settings || json_object_get(c->touched, json_text(entry, "name"))) && propose(c, after, entry))
 			return refuse(c, i);
+	if (propose_removals(c))
+		return -ENOMEM;
 	if (cluster_ports_check_settings(after, store_cluster(c->view)->spec, store_cluster(after)->spec, &c->error))
 		return c->error.code;
 	json_decref(c->lines);
