@@ -40,7 +40,8 @@ static void tickle(const struct lb_tables *tables, uint32_t index, const struct 
 	    .server = {director_server_address(server)}, .forward = server->forward, .tunnel_port = ntohs(server->tunnel_port_be)};
 	const bool is_one_way = conn->word & LB_CONN_ONE_WAY;
 	const bool is_local = server->forward == LB_FORWARD_LOCAL;
-	const uint8_t ttl = is_one_way && is_local ? LB_TTL_PLACED : 0; /* or the hairpin would take it for a client's */
+	/* The hairpin, or a server that is a director too, would otherwise take the SYN for a client's new connection. */
+	const bool is_placed = is_one_way && (is_local || server->is_director);
 	const uint32_t ports = is_one_way ? conn->ports : conn->to_ports;
 
 	/* Even after a reset, which may have been lost, or have answered a peer's tickle in the client's place. */
@@ -53,7 +54,7 @@ static void tickle(const struct lb_tables *tables, uint32_t index, const struct 
 					 .to = is_one_way ? ip_address_of6(ends.frontend) : way.server,
 					 .from_port = ntohs((uint16_t)ports),
 					 .to_port = ntohs((uint16_t)(ports >> 16)),
-					 .ttl = ttl},
+					 .ttl = is_placed ? LB_TTL_PLACED : 0},
 		  LB_TCP_SYN, is_one_way && !is_local ? &way : NULL);
 }
 
