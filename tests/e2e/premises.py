@@ -41,6 +41,13 @@ def body_of(machine, address, port=HTTP, path="/whoami", timeout=0.7, padding=0,
         return None
 
 
+def is_in_force(row, health):
+    """A cluster's node writes a verdict into its tables a moment after it shows it."""
+    if not row or (row["health"] or {}).get("state") != health:
+        return False
+    return row["state"] != {"up": "failed", "down": "active"}.get(health)
+
+
 class Premises:
     hosts, servers, mode = 1, ("one", "two"), "xdp"
     watch_loops = True
@@ -100,7 +107,7 @@ class Premises:
     def wait_health(self, state, *addresses):
         """Returns the reasons."""
         with contextlib.suppress(TimeoutError):
-            wait_for(lambda: {(row["health"] or {}).get("state") for at, row in self.rows().items() if at in addresses} == {state}, WAIT_S, state)
+            wait_for(lambda: all(is_in_force(self.rows().get(at), state) for at in addresses), WAIT_S, state)
         found = [self.rows()[address]["health"] for address in addresses]
         self.assertEqual({health["state"] for health in found}, {state}, found)
         return [health["reason"] for health in found]
