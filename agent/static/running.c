@@ -163,6 +163,23 @@ static void write_journal(const struct running *r)
 		static_log("warning: %s", error.message);
 }
 
+static const char *plural(uint64_t count)
+{
+	return count == 1 ? "" : "s";
+}
+
+/* The library counts only the changes of rings, which a service of ordinary servers may lack. */
+static void log_applied(const struct running *r, const struct fairlead_status *s)
+{
+	char rings[96] = "";
+
+	if (s->services_changed)
+		snprintf(rings, sizeof(rings), "; %" PRIu64 " service%s changed, %" PRIu64 " slots moved", s->services_changed,
+			 plural(s->services_changed), s->slots_moved);
+	static_log("applied %s: %" PRIu64 " service%s, %" PRIu64 " published port%s, %" PRIu64 " backend%s%s", r->options->file,
+		   s->services, plural(s->services), s->ports, plural(s->ports), s->backends, plural(s->backends), rings);
+}
+
 /* The description changes when interfaces come or change, and when fairlead-dpdk starts or ends. */
 static void log_status(struct running *r, bool applied)
 {
@@ -178,10 +195,7 @@ static void log_status(struct running *r, bool applied)
 		r->described = strdup(description);
 	}
 	if (applied && !fairlead_status_get(r->lb, &status))
-		static_log("applied %s: %" PRIu64 " services, %" PRIu64 " published ports, %" PRIu64 " backends; %" PRIu64
-			   " services changed, %" PRIu64 " slots moved",
-			   r->options->file, status.services, status.ports, status.backends, status.services_changed,
-			   status.slots_moved);
+		log_applied(r, &status);
 }
 
 static void print_bytes(FILE *file, const void *config)
