@@ -118,6 +118,7 @@ LONGER = (
         "lost_certificates", "late_address_of_a_named_uplink", "api_over_tcp_*")),
     "e2e/boot_test.LateAddressTest",  # ManagerTest.test_late_address
     "e2e/capacity_test.AgreementTest",  # modes_test.SameFilesTest
+    "e2e/capacity_test.ClusterLimitsTest",  # RangesTest
     "e2e/capacity_test.LimitsTest",  # RangesTest
     "e2e/change_test.BackendsTest.test_all_orders",  # unit test mesh_cluster
     "e2e/change_test.BackendsTest.test_from_task_to_task",  # its other cases
@@ -176,6 +177,7 @@ LONGER = (
     "e2e/ipv6_test.Ipv6Test.test_connections_outlive_*",  # real_servers6_test.RestartTest, ipv6_nodes_test
     "e2e/ipv6_views_test",  # unit test show_ipv6
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
+    "e2e/mesh_values_test.DefaultsTest",  # mesh_reference_test
     "e2e/mesh_values_test.ValuesTest.test_most_services",  # test_each_bound_is_the_last_good_value
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest
