@@ -141,7 +141,7 @@ static void receive_cut(int node, const uint8_t *given, uint32_t length)
 	struct lb_announced before[SITE_ADDRESSES + 1];
 	uint8_t *frame;
 
-	if (f->election.ipv6 || length < LB_ETH_LEN)
+	if (f->election.ipv6)
 		return;
 	frame = malloc(length);
 	NEED(frame);
@@ -179,7 +179,8 @@ static void act(const struct step *step, int node)
 		receive(node, step->frame, false);
 		break;
 	case RECEIVE_CUT:
-		receive_cut(node, step->frame, step->value % LB_ANNOUNCE_FRAME);
+		for (uint32_t length = LB_ETH_LEN; length < LB_ANNOUNCE_FRAME; length++)
+			receive_cut(node, step->frame, length);
 		break;
 	case CROWD:
 		receive_from_crowd(node, step->frame, step->value + 1U);

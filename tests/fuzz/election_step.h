@@ -7,7 +7,7 @@
 enum action {
 	RECEIVE, /* the frame, with its checksum put right if it is one of neighbour discovery */
 	RECEIVE_AS_IT_IS,
-	RECEIVE_CUT, /* `value` bytes of it, as ARP */
+	RECEIVE_CUT, /* each beginning of it that is too short for a tag, as ARP */
 	REPEAT,      /* as RECEIVE, in each of the next `value` ticks, of which 5 bits count */
 	CROWD,       /* as RECEIVE, from `value` + 1 machines with other MACs and addresses */
 	SWITCH_POWER,
