@@ -35,6 +35,7 @@ struct slot {
 	bool lingers; /* the director has not seen the last connection end, and may still have its flow */
 	bool hashed;  /* the ring chose the server */
 	uint32_t reloads;
+	uint32_t crowding;   /* the most that crowding_of has been since both ends closed */
 	struct outcome seen; /* by the server */
 	uint64_t unanswered; /* when the server has first sent since the client did; 0: it has not */
 	uint64_t last;       /* when the director saw a packet of it */
@@ -54,6 +55,7 @@ struct history {
 		uint64_t until;
 	} rests[RESTS_MAX];
 	uint32_t rest_count;
+	bool had_window;
 	bool had_fin[1 << 16]; /* by source port */
 };
 
@@ -123,8 +125,8 @@ static struct lb_conn reply_key(const struct slot *c)
 				.word = LB_CONN_LIVE | LB_CONN_REPLY};
 }
 
-/* Also a table with room has a crowded group now and then, where a closed connection's entries give way sooner. */
-static uint32_t closed_promise_s(const struct history *h, const struct slot *c)
+/* How many entries the fullest of the flow's groups has. */
+static uint32_t crowding_of(const struct history *h, const struct slot *c)
 {
 	const struct lb_director_tables *t = &h->bed->tables.director;
 	const struct lb_conn keys[] = {request_key(c), reply_key(c)};
@@ -135,7 +137,19 @@ static uint32_t closed_promise_s(const struct history *h, const struct slot *c)
 
 		used = MAX(used, lb_tags_used(t->tags[group]));
 	}
-	return used <= LB_CONN_CROWDED ? 60 : 60 >> (used - LB_CONN_CROWDED);
+	return used;
+}
+
+/*
+ * Even a table with room has a crowded group now and then, where a closed connection's entries give way sooner. Its leases may be
+ * crowded too, and new flows then share a narrow window of ports (lb_port_probe.h).
+ */
+static void note_shortages(struct history *h)
+{
+	h->had_window |= h->bed->tables.director.state->port_window != 0;
+	for (struct slot *c = h->slots; c < h->slots + SLOTS; c++)
+		if (c->phase != IDLE && c->fin_client && c->fin_server)
+			c->crowding = MAX(c->crowding, crowding_of(h, c));
 }
 
 /* For how many idle seconds the director keeps the flow, at least. */
@@ -146,7 +160,7 @@ static uint32_t promise_s(const struct history *h, const struct slot *c)
 	if (c->udp)
 		return scarce ? 4 : h->udp_s; /* site_test.c holds a scarce port to its whole timeout */
 	if (c->fin_client && c->fin_server && !scarce)
-		return closed_promise_s(h, c);
+		return c->crowding <= LB_CONN_CROWDED ? 60 : 60 >> (c->crowding - LB_CONN_CROWDED);
 	if (c->phase != OPEN || (c->fin_client && (c->fin_server || is_one_way(c))))
 		return scarce ? 1 : 60;
 	if (is_one_way(c) ? h->options.crowded : c->fin_client || c->fin_server)
@@ -159,9 +173,10 @@ static bool has_given_way(const struct history *h, const struct slot *c)
 {
 	const struct lb_director_tables *t = &h->bed->tables.director;
 	const struct lb_conn own = request_key(c), mate = reply_key(c);
+	const bool lacks_ports = h->options.few_ports || (h->had_window && c->seen.forward == LB_FORWARD_FULLNAT);
 	bool request = false, reply = is_one_way(c);
 
-	if (c->udp || c->phase == OPEN || !(h->options.crowded || h->options.few_ports))
+	if (c->udp || c->phase == OPEN || !(h->options.crowded || lacks_ports))
 		return false;
 	for (const struct lb_conn *e = t->conns; e < t->conns + (size_t)t->groups * LB_CONN_WAYS; e++) {
 		const bool leads_back = e->to_addrs == lb_swap_addrs(own.addrs) && e->to_ports == lb_swap_ports(own.ports);
@@ -315,6 +330,7 @@ static void begin(struct history *h, struct slot *c)
 {
 	const struct outcome o = transmit(h, c->tuple, c->udp ? 0 : TCP_SYN, false);
 
+	note_shortages(h);
 	if (!bed_is_forwarded(&o)) {
 		check_refusal(h, c, &o);
 		end(c, c->lingers);
@@ -325,6 +341,7 @@ static void begin(struct history *h, struct slot *c)
 	c->fin_client = c->fin_server = c->hashed = false;
 	c->last = now(h);
 	c->unanswered = 0;
+	c->crowding = 0;
 	c->reloads = c->service->reloads;
 	check_port(h, c);
 	BED_CHECK(state_of(c->service, &o) != LB_SERVER_DOWN && (!c->udp || state_of(c->service, &o) <= LB_SERVER_DRAIN));
