@@ -143,6 +143,18 @@ class RollbackTest(Changes, unittest.TestCase):
         self.assertIn("`server add www 10.99.0.13` is not carried over", self.run_on(None, "rollback").stderr)
         self.assertEqual(self.answers(), [{"two"}] * 3)
 
+    def test_rollback_after_a_weight_removes_no_service(self):
+        self.apply([], "--prune")
+        self.apply([self.web()])
+        applied = self.last()["number"]
+        self.node.fairlead("weight", "web", self.one.ip, 5)
+        before, stays = self.export(), f"a rollback does not undo change {applied + 1} (weight web {self.one.ip} 5)"
+        refused, idle = self.run_on(None, "rollback"), self.run_on(None, "rollback", applied)
+        self.assertEqual((refused.returncode, idle.returncode, self.export()), (1, 0, before))
+        self.assertIn(stays, refused.stderr)
+        self.assertIn(stays, idle.stderr)
+        self.assertIn("- web\n", self.node.fairlead(*refused.stderr.rpartition("fairlead ")[2].split()))
+
     def test_docker_and_prune_are_undone_with_their_drains(self):
         self.apply([self.web()])
         self.node.fairlead("drain", self.one.ip)

@@ -271,6 +271,32 @@ static void warn_of_removals(struct change *c)
 	warn(c, sentences, "services are removed");
 }
 
+static const Fl__HistoryRecord *newest_record(const struct history *history)
+{
+	return history->at[history->count - 1]->record;
+}
+
+static bool leaves_fewer_services(const struct change *c)
+{
+	size_t returning = 0;
+	const char *name;
+	json_t *value;
+
+	json_object_foreach (c->restored, name, value)
+		returning += !service_named(c->view, name);
+	return json_object_size(c->removed) > returning;
+}
+
+/* The caller may mean that command, and would lose services instead. */
+static int refuse_after_command(struct change *c, const Fl__HistoryRecord *command)
+{
+	return error_set(&c->error, -EALREADY,
+			 "a rollback does not undo change %" PRIu64 " (%.100s), so type the opposite command; "
+			 "undoing the last apply would remove service %s, and needs: fairlead rollback %" PRIu64,
+			 command->number, command->command ?: "", json_object_iter_key(json_object_iter(c->removed)),
+			 c->undoes - 1);
+}
+
 /* After a failed `apply --verify` the caller means that apply, and not the good one before it. */
 int change_undo_last(struct change *c)
 {
@@ -287,14 +313,34 @@ int change_undo_last(struct change *c)
 	c->undoes = in_force->number;
 	change_name(c, "rollback of %" PRIu64, c->undoes);
 	err = roll_back(c, &history, c->undoes, UINT64_MAX);
-	if (!err)
-		warn_of_removals(c);
-	return err;
+	if (err)
+		return err;
+	if (newest_record(&history)->kind == FL__HISTORY_RECORD__KIND__SERVERS && leaves_fewer_services(c))
+		return refuse_after_command(c, newest_record(&history));
+	warn_of_removals(c);
+	return 0;
+}
+
+/* Tells why a return has changed nothing. */
+static void warn_of_commands(struct change *c, const struct history *history)
+{
+	AUTO_JSON json_t *sentences = json_array();
+
+	for (size_t i = 0; i < history->count; i++) {
+		const Fl__HistoryRecord *record = history->at[i]->record;
+
+		if (record->number > c->target && record->kind == FL__HISTORY_RECORD__KIND__SERVERS)
+			json_array_append_new(sentences, json_sprintf("a rollback does not undo change %" PRIu64
+								      " (%s), so type the opposite command",
+								      record->number, record->command ?: ""));
+	}
+	warn(c, sentences, "commands stay; see: fairlead history");
 }
 
 int change_return(struct change *c)
 {
 	const struct history history = history_of(c->view);
+	int err;
 
 	if (c->target > history.head->last)
 		return error_set(&c->error, -ENOENT,
@@ -306,7 +352,10 @@ int change_return(struct change *c)
 				 "; see: fairlead history --all",
 				 c->target, history.head->earliest);
 	change_name(c, "rollback to %" PRIu64, c->target);
-	return roll_back(c, &history, c->target + 1, UINT64_MAX);
+	err = roll_back(c, &history, c->target + 1, UINT64_MAX);
+	if (!err && !json_array_size(c->lines))
+		warn_of_commands(c, &history);
+	return err;
 }
 
 static bool shares_services(json_t *undo, const Fl__HistoryRecord *record)

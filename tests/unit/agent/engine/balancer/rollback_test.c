@@ -50,6 +50,7 @@ static struct model {
 	uint64_t in_force[STEPS]; /* the applies and returns that nobody has undone */
 	size_t in_force_count;
 	uint64_t last;
+	uint64_t last_decision; /* the newest number that one has got */
 } m;
 
 static const char *const names[SERVICES] = {"a", "b", "c"};
@@ -286,6 +287,8 @@ static void decide(void)
 	m.now = next;
 	d.number = bed_head(m.bed)->last;
 	m.decisions[m.decision_count++] = d;
+	if (d.number > m.last)
+		m.last_decision = d.number;
 }
 
 static void return_to(uint64_t number)
@@ -305,10 +308,29 @@ static void roll_back(void)
 	note_in_force();
 }
 
+static int count_services(const struct configuration *c)
+{
+	int count = 0;
+
+	for (int i = 0; i < SERVICES; i++)
+		count += c->services[i].exists;
+	return count;
+}
+
+/* Right after a decision, a rollback without a number must not cost services. */
+static bool is_ambiguous(void)
+{
+	return m.last_decision == m.last && count_services(&m.after[m.in_force[m.in_force_count - 1] - 1]) < count_services(&m.now);
+}
+
 static void undo(void)
 {
 	const bool is_possible = m.in_force_count && m.in_force[m.in_force_count - 1] > bed_head(m.bed)->earliest;
 
+	if (is_possible && is_ambiguous()) {
+		assert_int_equal(bed_change(m.bed, change_undo_last, (struct change){0}), -EALREADY);
+		return;
+	}
 	assert_int_equal(bed_change(m.bed, change_undo_last, (struct change){0}), is_possible ? 0 : -ENOENT);
 	if (is_possible)
 		return_to(m.in_force[--m.in_force_count] - 1);
