@@ -71,6 +71,23 @@ void resolver_read_file(const char *run_dir, void (*each)(void *context, const c
 	name_list_clear(&names);
 }
 
+void resolver_list_faults(const struct resolver *r, void (*each)(void *context, const char *text), void *context)
+{
+	static const char *const causes[] = {
+	    [NAME_UNANSWERED] = "no name server answers, so its servers stay as they were; check those of /etc/resolv.conf",
+	    [NAME_ABSENT] = "it has no address, so it stands for no server; correct the name or its records",
+	    [NAME_OTHER_FAMILY] = "it has lost the records of its IP version, so its servers stay as they were; restore them",
+	};
+	struct error line;
+
+	for (const struct name *name = r->names.all; name < r->names.all + r->names.count; name++) {
+		if (name->fault == NAME_RESOLVES || name->fault == NAME_UNTRIED)
+			continue;
+		error_set(&line, 0, "cannot resolve %s: %s", name->text, causes[name->fault]);
+		each(context, line.message);
+	}
+}
+
 static void log_finding(const struct resolver *r, const struct name *name, const struct finding *found)
 {
 	struct error line;

@@ -27,6 +27,9 @@ bool resolver_work(struct resolver *resolver);
  * warning. */
 void resolver_expand(const struct resolver *resolver, const struct fit *fit, struct static_service *service);
 
+/* Calls `each` with a sentence about every name that does not resolve. */
+void resolver_list_faults(const struct resolver *resolver, void (*each)(void *context, const char *text), void *context);
+
 /* For the metrics, on any thread. */
 void resolver_read_file(const char *run_dir, void (*each)(void *context, const char *name, bool prefers_ipv6, bool fails),
 			void *context);

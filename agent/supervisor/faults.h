@@ -5,7 +5,8 @@
  * The standing faults that a node's daemon knows. The supervisor keeps RUN_DIR/faults current, and removes it while there are none
  * and when it closes. Any thread or process may read it. The file is a JSON array, and each row has all these keys:
  *
- *   check    the kind, as `fairlead doctor` names it: "servers", "address", "router", "server-mtu", "server-port" or "replies"
+ *   check    the kind, as `fairlead doctor` names it: "servers", "names", "address", "router", "server-mtu", "server-port" or
+ *            "replies"
  *   service  a name, or null
  *   server   ADDRESS or ADDRESS:PORT as in server_row.name, or null
  *   address  a service's address or source, or a floating one, or null

@@ -23,6 +23,11 @@ static void add_problems(const struct supervisor *s, json_t *faults)
 	}
 }
 
+static void add_name(void *faults, const char *text)
+{
+	faults_add(faults, &(struct fault){.check = "names", .text = text});
+}
+
 /* service NULL: the address is a floating one. */
 static void add_address(json_t *faults, const char *check, const struct static_service *service, struct ip_address address,
 			const char *why)
@@ -57,18 +62,36 @@ static bool has_flaw(const struct review *review, struct ip_address address)
 	return false;
 }
 
+static bool needs_address_on_servers(const struct static_service *service)
+{
+	for (uint32_t i = 0; service && i < service->backend_count; i++)
+		if (service->backends[i].forward >= LB_FORWARD_DR)
+			return true;
+	return false;
+}
+
+/* service NULL: the address is a floating one. */
+static void add_conflict_of(const struct static_service *service, const struct dp_address *at, json_t *conflicts)
+{
+	const char *cure = "choose a free address, or remove it there";
+	char why[320];
+
+	if (needs_address_on_servers(service) && !ip_address_is6(at->address))
+		cure = "`ip neighbour` names it. If it is a server, it must keep the address without answering ARP: run "
+		       "`sysctl -w net.ipv4.conf.all.arp_ignore=1 net.ipv4.conf.all.arp_announce=2` there";
+	snprintf(why, sizeof(why), "is in use by another machine, with the MAC %s; %s", at->conflict, cure);
+	add_address(conflicts, "address", service, at->address, why);
+}
+
 static void add_conflict(const struct supervisor *s, const struct dp_address *at, json_t *conflicts)
 {
 	const struct mesh *mesh = s->mesh;
-	char why[160];
 
-	snprintf(why, sizeof(why), "is in use by another machine, with the MAC %s; choose a free address, or remove it there",
-		 at->conflict);
 	if (mesh_sources_have(mesh->floating, mesh->floating_count, at->address))
-		add_address(conflicts, "address", NULL, at->address, why);
+		add_conflict_of(NULL, at, conflicts);
 	for (const struct static_service *service = mesh->services; service < mesh->services + mesh->service_count; service++)
 		if (!service->is_reply_only && static_names_address(service, at->address))
-			add_address(conflicts, "address", service, at->address, why);
+			add_conflict_of(service, at, conflicts);
 }
 
 /* The election's probes have found these. An interface of this node is a flaw already. */
@@ -190,6 +213,7 @@ void supervisor_review(struct supervisor *s)
 	add_rows(faults, review->flaws);
 	add_rows(faults, conflicts);
 	add_problems(s, faults);
+	resolver_list_faults(s->resolver, add_name, faults);
 	add_rows(faults, review->ways);
 	if (json_equal(faults, review->written) || faults_write(s->options.run_dir, faults, NULL))
 		return;

@@ -194,6 +194,37 @@ class CuresTest(Cluster, unittest.TestCase):
             self.wait_sound()
             self.fail_over()
 
+    def serve_by_dr(self):
+        for server in self.one, self.two:
+            server.prepare("dr", vip=self.address) if self.family is str else server.run(f"ip address add {self.address} dev lo")
+        self.apply({"services": [self.web(forward="dr", sources=None, scheduler="rr")]})
+        wait_for(self.transfers, WAIT_S, "clients are served")
+        return self.serving_node()
+
+    def test_dr_server_that_admits_only_the_nodes(self):
+        def warnings():
+            return [found["message"] for found in findings(holder, "fault", "warning") if found["check"] == "replies"]
+        clients = f"{'ip6' if self.family is twin else 'ip'} saddr {self.family(self.client.ip)}"
+        self.two.run(f"nft 'table inet test {{ chain in {{ type filter hook input priority 0; {clients} drop; }}; }}'")
+        self.addCleanup(self.two.run, "nft delete table inet test", check=False)
+        holder = self.serve_by_dr()
+        for _ in range(12):
+            body_of(self.client, self.address, self.port)
+        warning, = wait_for(warnings, WAIT_S, "doctor names a server")
+        self.assertIn(f"server {self.family(self.two.ip)} answers this node, but none of its", warning)
+        self.two.run("nft delete table inet test")
+        wait_for(lambda: self.transfers() and not warnings(), WAIT_S, "a client has reached it")
+
+    def test_dr_server_that_answers_arp(self):
+        if self.family is twin:
+            self.skipTest("Linux answers for no IPv6 address on lo")
+        holder = self.serve_by_dr()
+        self.two.run("sysctl -qw net.ipv4.conf.all.arp_ignore=0")
+        row = self.wait_standing(holder, "address", "in use by another machine")
+        self.assertRegex(holder.output("ip neighbour"), f"{self.two.ip} .*{re.search('MAC ([0-9a-f:]+)', row['text'])[1]}")
+        self.two.run(re.search("`(sysctl .*)`", row["text"])[1])
+        self.wait_sound()
+
 
 class CuresIpv6Test(CuresTest):
     family = staticmethod(twin)

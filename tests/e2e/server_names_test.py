@@ -78,6 +78,8 @@ class Names(Premises):
             since = len(self.node.daemon.log())
             self.dnsmasq.send_signal(signal.SIGSTOP)
             wait_for(lambda: "cannot resolve pool: no name server answers" in self.node.daemon.log()[since:], LEAVES_S, "the node reports it")
+            for command in "status", "doctor":
+                wait_for(lambda command=command: "cannot resolve pool: no name server" in self.node.fairlead(command, check=False), LEAVES_S, command)
             self.assertEqual(set(self.names(VIP)), {"two"})
             self.node.kill_daemon()
             self.serve([web])

@@ -74,6 +74,7 @@ static inline bool peer_is_gone(const struct peer_facts *peer)
 struct handshake_facts {
 	uint32_t answered, stalled;
 	bool is_tried;             /* by a probe, or only the holder can judge it. The flows may be from before a repair */
+	bool is_reached;           /* by that probe */
 	struct ip_address gateway; /* that a nat server should have; not set: it is behind a router */
 };
 

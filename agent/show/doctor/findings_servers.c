@@ -7,6 +7,8 @@
 
 #define PORTS_NEARLY_USED 0.8
 
+enum { STALLED_MIN = 3 };
+
 static bool lacks_route(const struct facts *f, const struct server_row *row)
 {
 	(void)f;
@@ -102,6 +104,32 @@ static void say_silent(json_t *all, const struct facts *f, const struct server_r
 		findings_cure(all, WAY_CURE_GATEWAY, ip_address_text(f->handshakes[row->id].gateway).text);
 }
 
+static bool is_any_reached(const struct facts *f, const struct server_pool *pool)
+{
+	for (const struct server_row *row = f->servers.rows + pool->first; row < f->servers.rows + pool->first + pool->count; row++)
+		if (f->handshakes[row->id].answered)
+			return true;
+	return false;
+}
+
+/* Without replies to see, a probe must come from the node's own address. A scan would stall at the other servers too. */
+static bool answers_only_nodes(const struct facts *f, const struct server_row *row)
+{
+	const struct handshake_facts *handshakes = f->handshakes ? &f->handshakes[row->id] : NULL;
+
+	if (!row->usable || row->entry.forward < LB_FORWARD_DR || !handshakes || !handshakes->is_reached)
+		return false;
+	return handshakes->stalled >= STALLED_MIN && !handshakes->answered && is_any_reached(f, &f->servers.pools[row->entry.pool]);
+}
+
+static void say_only_nodes(json_t *all, const struct facts *f, const struct server_row *row)
+{
+	findings_add(all, FINDING_WARNING, "replies",
+		     "%s: server %s answers this node, but none of its %u clients of the last minute has completed a handshake; "
+		     "see that its firewall admits the clients, and that it has a route to them",
+		     row->service, row->name, f->handshakes[row->id].stalled);
+}
+
 static bool lacks_ports(const struct facts *f, const struct server_row *row)
 {
 	(void)f;
@@ -120,7 +148,8 @@ static const struct rule {
 	bool (*applies)(const struct facts *f, const struct server_row *row);
 	void (*say)(json_t *all, const struct facts *f, const struct server_row *row);
 } rules[] = {{lacks_route, say_route},      {has_failed, say_failed}, {is_ejected, say_ejected},
-	     {is_throttled, say_throttled}, {is_silent, say_silent},  {lacks_ports, say_ports}};
+	     {is_throttled, say_throttled}, {is_silent, say_silent},  {answers_only_nodes, say_only_nodes},
+	     {lacks_ports, say_ports}};
 
 static void judge_servers(json_t *all, const struct facts *f, const struct rule *rule)
 {

@@ -106,6 +106,7 @@ static void tell(struct round *round, struct way *way)
 		way->as_traffic.to = (struct ip_address){0};
 	if (ip_address_is_set(way->as_traffic.to)) {
 		facts->handshakes[way->id].is_tried = way->verdict.is_astray || way->is_reached;
+		facts->handshakes[way->id].is_reached = way->is_reached;
 		tell_astray(round, way);
 	} else if (is_left_to_others(round, way)) {
 		facts->handshakes[way->id].is_tried = true;
