@@ -333,6 +333,11 @@ static void put_timeouts(const struct rules *rules, json_t *mesh)
 		job_error(rules->job, rules->timeouts_place, "%s", fault);
 }
 
+static json_t *draw_key(void)
+{
+	return json_sprintf("%08x%08x%08x%08x", arc4random(), arc4random(), arc4random(), arc4random());
+}
+
 /* VRRP and IPVS's sync daemon use multicast, so their files need not name the peers. */
 static void put_nodes(const struct rules *rules, struct place file, json_t *mesh)
 {
@@ -350,10 +355,11 @@ static void put_nodes(const struct rules *rules, struct place file, json_t *mesh
 		return;
 	}
 	put(mesh, "node", json_incref(json_object_get(json_array_get(nodes, 0), "name")));
-	put(mesh, "key", json_sprintf("%08x%08x%08x%08x", arc4random(), arc4random(), arc4random(), arc4random()));
+	put(mesh, "key", draw_key());
+	put(mesh, "sync_key", draw_key());
 	put(mesh, "nodes", json_incref(nodes));
 	job_note(rules->job, file,
-		 "the directors copy their connections; give each this file, with the same \"key\" and its own \"node\"");
+		 "the directors copy their connections; give each this file, with the same keys and its own \"node\"");
 }
 
 static void put_floating(const struct rules *rules, json_t *mesh)
