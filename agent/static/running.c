@@ -305,7 +305,9 @@ int running_work(struct running *r)
 	}
 	if (events)
 		r->work_error = (struct error){0};
-	log_status(r, events & FAIRLEAD_LINKS_CHANGED);
+	log_status(r, false);
+	if (events & FAIRLEAD_LINKS_CHANGED)
+		static_log("the tables follow a change of the interfaces, the routes or the peers");
 	return events;
 }
 

@@ -28,13 +28,6 @@ class BothRolesTest(Premises, unittest.TestCase):
         for host in cls.lab.hosts:
             Programs(host).start(lines=())
 
-    def serve(self, services, hosts=None, **keys):
-        """A node also says "applied" when its addresses change, which the lab may take for the end of the reload."""
-        super().serve(services, hosts, **keys)
-        names = {made["name"] for made in services}
-        for host in hosts or self.lab.hosts:
-            wait_for(lambda host=host: names <= {row["service"] for row in backends(host)}, WAIT_S, f"{host.name} has the services")
-
     def check_directors_serve(self, scheduler, check=None, **keys):
         self.serve(self.both(self.lab.hosts, forward="dr", scheduler=scheduler, **({"check": check} if check else {}))
                    + self.both(self.lab.hosts, ECHO, protocols=("udp",), forward="dr", scheduler="rr") * (not check), **keys)

@@ -12,7 +12,6 @@ clear what a policy of "level use" covers. tests/nightly/ipsec has real ESP.
 """
 import contextlib
 import hashlib
-import itertools
 import json
 import os
 import socket
@@ -57,7 +56,6 @@ class IpsecTest(unittest.TestCase):
         cls.web = cls.backend.task("web2")
         cls.echo = cls.backend.task("echo2", ["sleep", "1000"])
         cls.digest = cls.lab.blob("file", 1)
-        cls.spare_ports = {host.name: itertools.cycle(([9001], [9001, 9002])) for host in cls.lab.hosts}
         cls.mesh = cls.mesh_of([cls.web])
         for host in cls.lab.hosts:
             host.start_daemon(cls.mesh, DPDK if host.number == 3 else (), timeout=30)
@@ -76,13 +74,8 @@ class IpsecTest(unittest.TestCase):
         self.asking = self.enterContext(make_socket(self.client, socket.SOCK_DGRAM))
 
     def reload(self, hosts, mesh):
-        """A change of policies also logs "applied". The number of services tells this reload's line from that one."""
         for host in hosts:
-            spare = [self.lab.service(f"spare{port}", port, port, []) for port in next(self.spare_ports[host.name])]
-            services = mesh["services"] + spare
-            since = host.daemon.log_path.stat().st_size
-            host.reload({**mesh, "services": services})
-            host.daemon.wait_line(f"{len(services)} services, [0-9]+ published", since, WAIT_S)
+            host.reload(mesh)
 
     @contextlib.contextmanager
     def policies(self, host, policies, default="accept"):
@@ -297,7 +290,6 @@ class Ipv6ClientsTest(unittest.TestCase):
         cls.lab = start_lab(cls, hosts=2, ipv6=True)
         cls.client, cls.entry, cls.backend = cls.lab.client, cls.lab.host(1), cls.lab.host(2)
         cls.web, cls.echo = cls.backend.task("web2"), cls.backend.task("echo2", ["sleep", "1000"])
-        cls.spare_ports = {host.name: itertools.cycle(([9001], [9001, 9002])) for host in cls.lab.hosts}
         cls.mesh = cls.mesh_of([cls.web])
         cls.lab.start_daemons(cls.mesh)
 

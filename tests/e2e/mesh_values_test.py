@@ -262,8 +262,6 @@ class DefaultsTest(unittest.TestCase):
             return check(self.host, json.dumps(mesh)).stderr
         mesh["services"][0]["name"] = name
         self.host.reload(mesh)
-        # reload() also returns at the "applied" that follows the absent peer's silence.
-        wait_for(lambda: json.dumps(name) in self.host.output("cat /run/fairlead/applied"), 10, f"{name} is in force")
         pools = self.new_pools()
         if key.owner == "check":
             return self.requests(name)

@@ -218,7 +218,7 @@ static void a_life(void **state)
 	assert_string_equal(line, "node host1 0100630a 0100630a self\n");
 	fclose(names);
 	says("apply web rules 1"); /* an interface that was missed has come */
-	says("Z info  applied ");
+	says("Z info  the tables follow a change");
 	write_mesh("'name': 'web'", "'name': 'app'");
 	kill(daemon_, SIGHUP);
 	says("apply app rules 1");
