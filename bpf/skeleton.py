@@ -69,7 +69,7 @@ def pack(elf: bytearray) -> bytes:
         offset, = struct.unpack_from("<I", elf, at)
         struct.pack_into("<I", elf, at, (offset - previous) % 2**32)
         previous = offset
-    return struct.pack("<III", len(elf), first, count) + zlib.compress(elf, 8)
+    return struct.pack("<III", len(elf), first, count) + zlib.compress(elf, 9)
 
 
 def replace(text: str, pattern: str, new: str) -> str:

@@ -11,9 +11,10 @@ capabilities_dep = declare_dependency(link_with: static_library('own_capabilitie
 # Likewise, so that a commit relinks only the programs that print it.
 version_dep = declare_dependency(link_with: static_library('version', vcs_tag(input: 'version.c.in', output: 'version.c',
   command: [meson.project_source_root() / 'packaging/version', meson.project_version()])))
+dry_run = static_library('dry_run', 'dry_run.c', c_args: for_size, dependencies: lbtables_dep)
 dataplane = static_library('dataplane',
   'mesh_parts.c', 'slow_start.c', 'announce/addresses.c', 'announce/announcer.c', 'announce/filter.c', 'announce/list.c', 'announce/pinned.c',
-  'dry_run.c', 'log.c', 'plan.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
+  'log.c', 'plan.c', 'announce/speaker.c', 'machine/groups6.c', 'machine/routes.c', 'machine/subnets.c',
   'machine/conntrack.c', 'machine/cutter.c', 'machine/fork_close.c', 'machine/grace.c', 'machine/interfaces.c', 'machine/lower.c',
   'machine/neighbours.c', 'machine/offloads.c', 'machine/orphans.c',
   'machine/probe.c', 'machine/reserve.c', 'machine/rtnl.c', 'machine/uplink.c', 'kernel/apply/apply.c', 'kernel/load/attach.c', 'kernel/apply/compiled.c',
@@ -40,7 +41,7 @@ dataplane = static_library('dataplane',
   'self_test/bed.c', 'self_test/exchange.c', 'self_test/self_test.c', 'kernel/load/refusal.c', 'kernel/view/status.c',
   'outliers/counters.c', 'outliers/filter.c', 'outliers/outliers.c', 'outliers/probe.c', 'outliers/probes.c', 'outliers/report.c', 'outliers/rounds.c',
   'outliers/background.c', 'outliers/log.c', 'outliers/raw_probe.c', 'outliers/source.c', 'outliers/spares.c', 'outliers/states.c',
-  c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')],
+  c_args: ['-DFL_HAVE_LIBXDP=' + (xdp_dep.found() ? '1' : '0')], link_with: dry_run,
   dependencies: [maps_dep, xdp_dep, netlink_client_dep, inject_dep, capabilities_dep, cc.find_library('elf'), threads_dep])
 dataplane_dep = declare_dependency(link_with: dataplane,
   dependencies: [maps_dep, xdp_dep, netlink_client_dep])

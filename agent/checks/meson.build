@@ -7,5 +7,5 @@ checks_deps = [check_spec_dep, inject_dep, capabilities_dep,
   dependency('libmd').partial_dependency(compile_args: true)]
 checks_lib = static_library('checks',
   'attempt.c', 'checks.c', 'command.c', 'delivery.c', 'http.c', 'notices.c', 'plan.c', 'probe.c', 'quorum.c', 'roster.c', 'runner.c', 'socket.c',
-  dependencies: checks_deps)
+  c_args: for_size, dependencies: checks_deps)
 checks_dep = declare_dependency(link_with: checks_lib, dependencies: checks_deps)

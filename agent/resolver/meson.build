@@ -2,4 +2,4 @@
 resolver_deps = [base_dep, dns_client_dep, library_dep]
 resolver_dep = declare_dependency(dependencies: resolver_deps,
   link_with: static_library('resolver', 'hosts.c', 'lookup.c', 'name.c', 'questions.c', 'records.c', 'resolver.c', 'servers.c',
-    'settings.c', dependencies: resolver_deps))
+    'settings.c', c_args: for_size, dependencies: resolver_deps))

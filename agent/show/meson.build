@@ -7,5 +7,5 @@ local_view_lib = static_library('local_view', 'access.c', 'addresses.c', 'dial.c
   'doctor/findings_ipv6.c', 'doctor/ipv6.c', 'doctor/findings_log.c', 'doctor/findings_sync.c', 'doctor/settings.c', 'doctor/ways.c',
   'doctor/findings_ways.c',
   'usage.c', 'watch/filter.c', 'watch/packet.c', 'watch/pcapng.c', 'watch/watch.c', dependencies: local_view_deps,
-  override_options: ['optimization=s']) # a command runs once, and fairlead-balancer must stay small
+  c_args: for_size)
 local_view_dep = declare_dependency(link_with: local_view_lib, dependencies: local_view_deps)

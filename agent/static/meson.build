@@ -2,13 +2,13 @@
 mesh_file_deps = [base_dep, mesh_rules_dep, access_file_dep, check_spec_dep]
 mesh_file_lib = static_library('mesh_file',
   'balancing.c', 'bounds.c', 'difference.c', 'field.c', 'health.c', 'health_keys.c', 'json_place.c', 'mesh_file.c', 'node.c', 'server.c', 'service.c',
-  dependencies: mesh_file_deps)
+  c_args: for_size, dependencies: mesh_file_deps)
 mesh_file_dep = declare_dependency(link_with: mesh_file_lib, dependencies: mesh_file_deps)
 static_control_dep = declare_dependency(link_with: static_library('static_control', 'control.c', dependencies: base_dep))
 static_mode_deps = [mesh_file_dep, supervisor_dep, library_dep, metrics_dep, status_dep, static_control_dep, version_dep]
 static_mode_lib = static_library('static_mode',
   'agent.c', 'daemon.c', 'journal.c', 'mode.c', 'log.c', 'running.c', 'saving.c', 'stage.c', 'uses.c',
-  dependencies: static_mode_deps)
+  c_args: for_size, dependencies: static_mode_deps)
 static_mode_dep = declare_dependency(link_with: static_mode_lib, dependencies: static_mode_deps)
 configure_file(input: 'fairlead-balancer.service.in', output: 'fairlead-balancer.service',
   configuration: {'sbindir': get_option('prefix') / get_option('sbindir'), 'docdir': get_option('prefix') / doc_dir},

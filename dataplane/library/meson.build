@@ -1,5 +1,6 @@
 # The rules are pure, so the parser of mesh files and the fuzzers link them without a driver.
-mesh_rules = static_library('mesh_rules', 'check.c', 'failover.c', 'mesh.c', 'position.c', 'rules.c', 'values.c', dependencies: lbtables_dep)
+mesh_rules = static_library('mesh_rules', 'check.c', 'failover.c', 'mesh.c', 'position.c', 'rules.c', 'values.c',
+  c_args: for_size, dependencies: lbtables_dep)
 mesh_rules_dep = declare_dependency(link_with: mesh_rules, dependencies: lbtables_dep)
 
 library_sources = files('abi.c', 'capacity.c', 'commit.c', 'convert.c', 'counters.c', 'describe.c', 'entries.c', 'fit.c', 'flaws.c', 'flow_events.c', 'flows.c', 'handle.c', 'host.c', 'in_process.c', 'pinned.c',
