@@ -142,6 +142,8 @@ void director_filter_servers(struct lb_director_tables *t);
 
 /* Removes expired entries of these groups, and keeps the bindings of open flows alive. */
 void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t count, uint64_t now_ns);
+/* Removes the flow of the client's entry at this index, if that still has this word. */
+void director_expire(struct lb_director_tables *t, uint32_t index, uint64_t word);
 /* Frees removed servers without flows, and pools without servers. */
 void director_free_unused(struct lb_director_tables *t);
 /* The same, once a second. It also times drains, and forgets old path MTUs and refusals. */

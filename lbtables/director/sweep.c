@@ -153,6 +153,13 @@ void director_sweep(struct lb_director_tables *t, uint32_t first_group, uint32_t
 			sweep_entry(&env, group * LB_CONN_WAYS + lb_tags_way(used), (uint32_t)(now_ns >> LB_TICK_SHIFT));
 }
 
+void director_expire(struct lb_director_tables *t, uint32_t index, uint64_t word)
+{
+	struct lb_env env = {.tables = t};
+
+	expire(&env, index, word);
+}
+
 static void follow_drain(const struct lb_director_tables *t, struct lb_server *s, uint32_t now)
 {
 	const uint32_t step = now / 2 % DRAIN_STEPS + 1, ticks = 2 * ((step + DRAIN_STEPS - s->drained) % DRAIN_STEPS);

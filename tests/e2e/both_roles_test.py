@@ -13,6 +13,7 @@ from lab.machine import twin
 from lab.servers import ECHO, HTTP, VIP, VIP6, Programs, Server, service
 
 BOUND = 7100  # the port of BoundProgram
+ROUNDS = 4
 
 
 def backends(host):
@@ -130,6 +131,23 @@ class BothRolesTest(Premises, unittest.TestCase):
         for flow in flows:
             self.assertRaises(ConnectionResetError, flow.recv, 1)
         wait_for(lambda: not self.node.output(f"ss -Htn state established sport = {BOUND}"), WAIT_S, "the program's ends are closed")
+
+    def test_both_nodes_programs_are_reset_whichever_node_tickles_first(self):
+        """The client ignores the tickles, as Linux does for half a second after it has answered one."""
+        self.assign_shared_addresses()
+        for host in self.lab.hosts:
+            self.enterContext(BoundProgram(host, (VIP, VIP6), BOUND))
+        self.change(self.client, "echo 3600000 > /proc/sys/net/ipv4/tcp_invalid_ratelimit", "echo 500 > /proc/sys/net/ipv4/tcp_invalid_ratelimit")
+        for state in ("active", "down") * ROUNDS:
+            services = self.both(self.lab.hosts, BOUND, forward="dr", on_down="reset", scheduler="rr")
+            for backend in (backend for made in services for backend in made["backends"]):
+                backend["state"] = state
+            self.serve(services)
+            if state == "active":
+                answers([flow for at in (VIP, VIP6) for flow in open_flows(self, self.client, at, BOUND, 4, [socket.SOCK_STREAM])])
+                continue
+            for host in self.lab.hosts:
+                wait_for(lambda host=host: not host.output(f"ss -Htn state established sport = {BOUND}"), WAIT_S, f"{host.name}'s ends are closed")
 
     def test_directors_that_have_the_address_check_each_other(self):
         self.assign_shared_addresses()

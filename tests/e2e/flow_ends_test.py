@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """A flow ends when its use has ended, and no sooner. tests/unit/lbtables/director has the cases that take minutes."""
+import json
 import select
 import socket
 import unittest
@@ -11,6 +12,34 @@ from support import connect, flows, make_socket, send_until_answered, start_lab,
 from lab.servers import ECHO, HTTP, VIP, VIP6
 
 DATABASE, LOG = 5432, 514
+
+
+class OldFrontendsTest(Premises, unittest.TestCase):
+    """It waits for five minutes."""
+    hosts = managers = 3
+    mode = "tc"
+
+    def test_flows_end_with_their_address_or_port(self):
+        def active():
+            return [sum(row["active"] for row in json.loads(host.fairlead("backends", "--json"))) for host in self.lab.hosts]
+
+        def services(ports):
+            return [made | {"name": f"{made['name']}-{port}", "ports": [{"published": published, "target": DATABASE}]}
+                    for port, published in ports.items() for made in self.both([self.one], DATABASE)]
+        listener, moved = self.listen(self.one, DATABASE), "192.0.2.11"
+        self.serve(services({1: 1, 2: 2, 3: 3}))
+        ends = {(address, port): (self.enterContext(connect(self.client, address, port)), self.enterContext(listener.accept()[0]))
+                for address in (VIP, VIP6) for port in (1, 2, 3)}
+        wait_for(lambda: active() == [6] * 3, WAIT_S, "each node has the flows")
+        changed = services({1: 1, 2: 4, 3: 3})
+        changed[-2]["addresses"] = [moved]
+        self.serve(changed)
+        self.assertEqual(active(), [6] * 3)
+        wait_for(lambda: active() == [3] * 3, 6 * 60, "the flows of the old port and address have ended", every=2)
+        for kept in (VIP, 1), (VIP6, 1), (VIP6, 3):
+            client, server = ends[kept]
+            client.send(b"?")
+            self.assertEqual(server.recv(1), b"?")
 
 
 class FlowEndsTest(Premises, unittest.TestCase):

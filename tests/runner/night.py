@@ -148,6 +148,7 @@ LONGER = (
     "e2e/failing_servers_test.ClusterTest.test_probes_whose_*",  # test_server_admits_the_nodes_but_not_the_source
     "e2e/failing_servers_test.ClusterTest.test_server_returns_although_*",  # unit test outlier
     "e2e/failing_servers_test.StaticTest",  # ClusterTest, unit test director_retry
+    "e2e/flow_ends_test.OldFrontendsTest",  # FlowEndsTest
     "e2e/growth_peers_test.PairTest",  # ClusterTest, unit test growth
     "e2e/growth_peers_test.ReturnTest",  # upgrade_test
     "e2e/growth_peers_test.UpgradedClusterTest",  # ClusterTest, upgrade_test

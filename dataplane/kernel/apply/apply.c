@@ -6,6 +6,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "dataplane/clock.h"
 #include "dataplane/kernel/apply/inner_links.h"
 #include "dataplane/kernel/apply/peers.h"
 #include "dataplane/kernel/apply/services.h"
@@ -233,19 +234,24 @@ static bool is_dead(const void *dp, struct in_addr vtep)
 static int set_services(struct dataplane *dp, const struct dp_mesh *mesh, const struct task_list *tasks,
 			struct dp_applied *applied, struct error *error)
 {
+	uint64_t published = 0;
 	const struct services_writer writer = {.tables = dp->tables,
 					       .layout = &dp->maps.tables,
 					       .seen = &dp->seen,
 					       .compiled = &dp->compiled,
+					       .published = &published,
 					       .steer = dp->hooks.steer,
 					       .pool_of = pool_of,
 					       .is_dead = is_dead,
 					       .driver = dp,
 					       .task_of = task_of,
 					       .tasks = tasks};
+	int err;
 
 	peers_find_dead(dp);
-	return services_set(&writer, mesh, applied, error);
+	err = services_set(&writer, mesh, applied, error);
+	old_frontends_follow(&dp->servers.old_frontends, err ? 0 : published, dp_now_ms());
+	return err;
 }
 
 static int apply(struct dataplane *dp, const struct dp_mesh *mesh, struct dp_applied *applied,

@@ -82,6 +82,7 @@ int servers_begin(struct dataplane *dp, const struct dp_mesh *mesh, struct error
 		return err;
 	memset(dp->servers.kept, 0, sizeof(dp->servers.kept));
 	memset(dp->servers.lingering, 0, sizeof(dp->servers.lingering));
+	memset(dp->servers.old_frontends.portless, 0, sizeof(dp->servers.old_frontends.portless));
 	if (mesh->makes_room)
 		memset(dp->servers.digests, 0, sizeof(dp->servers.digests));
 	memcpy(config.mac, dp->uplink.mac, sizeof(config.mac));
@@ -106,15 +107,19 @@ int servers_set(struct dataplane *dp, const struct dp_service *s, struct error *
 	struct lb_director_tables *t = tables_of(dp);
 	const uint64_t digest = mesh_parts_pool_digest(s) + (t && t->ipv6.pools);
 	int pool = t ? (int)director_find(t, ring_name(s->name, strlen(s->name))) : 0;
+	const bool has_changed = !pool || dp->servers.digests[pool] != (digest ^ t->pools[pool].digest);
 
-	if (!pool || dp->servers.digests[pool] != (digest ^ t->pools[pool].digest))
+	if (has_changed)
 		pool = mesh_parts_set_pool(t, s, server_added, dp, error);
 	dp->servers.lacks_cells = pool == -ENOSPC;
 	if (!t || pool <= 0)
 		return pool;
+	if (has_changed && (t->pools[pool].options & LB_POOL_RESETS))
+		tickles_follow(&dp->servers.tickles, t);
 	dp->servers.digests[pool] = digest ^ t->pools[pool].digest;
 	dp->servers.kept[pool / 64] |= 1ULL << (pool % 64);
 	dp->servers.lingering[pool / 64] |= (uint64_t)(s->backend_count && !s->server_count) << (pool % 64);
+	dp->servers.old_frontends.portless[pool / 64] |= (uint64_t)(!s->port_count || s->is_directed_elsewhere) << (pool % 64);
 	return pool;
 }
 
@@ -280,6 +285,8 @@ bool servers_work(struct dataplane *dp, bool heard)
 	}
 	if (tickles_are_due(&s->tickles, t) && !xdp_maps_wake(&dp->maps))
 		tickles_send(&s->tickles, &dp->maps.tables);
+	if (old_frontends_are_due(&s->old_frontends, now_ms) && !xdp_maps_wake(&dp->maps))
+		old_frontends_end_flows(&s->old_frontends, &dp->maps.tables, s->next_group, part);
 	xdp_maps_rest(&dp->maps);
 	s->next_group = (s->next_group + part) % t->groups;
 	sync_hold_imports(dp->sync, true);

@@ -3,6 +3,7 @@
 #define FL_DATAPLANE_KERNEL_APPLY_SERVERS_H
 /* The driver's part of the director: pools, the egress filter and expiry. */
 #include "dataplane/dataplane.h"
+#include "dataplane/kernel/apply/old_frontends.h"
 #include "dataplane/kernel/apply/old_ports.h"
 #include "dataplane/kernel/apply/old_sources.h"
 #include "dataplane/kernel/apply/route_marks.h"
@@ -18,6 +19,7 @@ struct servers {
 	uint64_t lingering[LB_POOLS_MAX / 64]; /* pools of services that have gone over to tasks */
 	struct server_routes routes;
 	struct route_marks marks;
+	struct old_frontends old_frontends;
 	struct old_ports old_ports;
 	struct old_sources old_sources;
 	struct tickles tickles;

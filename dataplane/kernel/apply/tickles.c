@@ -7,7 +7,7 @@
 
 enum { PASSES = 3, CONNECTIONS_A_SECOND = 10000 };
 
-bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t)
+void tickles_follow(struct tickles *tickles, const struct lb_director_tables *t)
 {
 	for (uint32_t id = 1; id < (t->server_count ?: LB_SERVERS_MAX); id++) {
 		const uint64_t bit = 1ULL << id % 64;
@@ -21,15 +21,22 @@ bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t
 				tickles->passes++;
 		}
 	}
+}
+
+bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t)
+{
+	tickles_follow(tickles, t);
 	return tickles->passes;
 }
 
+/* syn_flags 0: only the ACK. */
 static void send_both(struct inject_packet packet, uint8_t syn_flags, const struct inject_way *way)
 {
 	packet.tcp_flags = LB_TCP_ACK;
 	(void)inject_send(&packet, way);
 	packet.tcp_flags = syn_flags;
-	(void)inject_send(&packet, way);
+	if (syn_flags)
+		(void)inject_send(&packet, way);
 }
 
 static void tickle(const struct lb_tables *tables, uint32_t index, const struct lb_conn *conn)
@@ -40,8 +47,9 @@ static void tickle(const struct lb_tables *tables, uint32_t index, const struct 
 	    .server = {director_server_address(server)}, .forward = server->forward, .tunnel_port = ntohs(server->tunnel_port_be)};
 	const bool is_one_way = conn->word & LB_CONN_ONE_WAY;
 	const bool is_local = server->forward == LB_FORWARD_LOCAL;
-	/* The hairpin, or a server that is a director too, would otherwise take the SYN for a client's new connection. */
-	const bool is_placed = is_one_way && (is_local || server->is_director);
+	const bool is_placed = is_one_way && (is_local || server->is_director); /* or a director would pick a server for it */
+	/* That director would replace its flow by the SYN's, and then send no tickles of its own. */
+	const bool takes_syn = is_local || !is_placed;
 	const uint32_t ports = is_one_way ? conn->ports : conn->to_ports;
 
 	/* Even after a reset, which may have been lost, or have answered a peer's tickle in the client's place. */
@@ -55,7 +63,7 @@ static void tickle(const struct lb_tables *tables, uint32_t index, const struct 
 					 .from_port = ntohs((uint16_t)ports),
 					 .to_port = ntohs((uint16_t)(ports >> 16)),
 					 .ttl = is_placed ? LB_TTL_PLACED : 0},
-		  LB_TCP_SYN, is_one_way && !is_local ? &way : NULL);
+		  takes_syn ? LB_TCP_SYN : 0, is_one_way && !is_local ? &way : NULL);
 }
 
 static bool is_open_tcp(uint64_t word)

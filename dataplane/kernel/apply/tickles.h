@@ -16,6 +16,8 @@ struct tickles {
 	uint32_t passes, next;              /* over the flow table: how many are left, and where this one continues */
 };
 
+/* After a pool has been written: a server can return, take clients and go again within a second. */
+void tickles_follow(struct tickles *tickles, const struct lb_director_tables *tables);
 /* Once a second. */
 bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *tables);
 void tickles_send(struct tickles *tickles, const struct lb_tables *tables);
