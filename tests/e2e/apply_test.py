@@ -69,6 +69,11 @@ class CommandsTest(Cluster, unittest.TestCase):
                 self.assertEqual(self.apply(exported.pop("services"), "--dry-run", "--prune", **exported), "no difference\n")
         self.apply([], "--prune", families=["ipv4"])
 
+    def test_a_second_file_warns_of_the_floating_address_that_it_drops(self):
+        self.apply([self.web()], floating=["10.99.0.201"])
+        self.assertNotIn("no longer", self.apply([], "--dry-run", floating=["10.99.0.202", "10.99.0.201"]))
+        self.assertIn('10.99.0.201 is no longer in "floating"', self.apply([], "--dry-run", floating=["10.99.0.202"]))
+
     def test_a_pruned_service_stands_in_nothings_way(self):
         """A dr service's address cannot be another's source."""
         old = self.web(self.one, name="old", port=HTTP, addresses=[FRONT], announce="arp", forward="dr")

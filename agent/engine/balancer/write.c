@@ -278,6 +278,29 @@ static int propose_removals(struct change *c)
 	return 0;
 }
 
+static bool lists(const json_t *list, const json_t *wanted)
+{
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (json_equal(json_array_get(list, i), wanted))
+			return true;
+	return false;
+}
+
+/* A file replaces the whole list, and no key says which nat service has an address as its servers' gateway. */
+static void warn_of_lost_floating(struct change *c, const json_t *was, const json_t *is)
+{
+	const json_t *before = json_object_get(was, "floating"), *after = json_object_get(is, "floating");
+
+	for (size_t i = 0; json_array_size(after) && i < json_array_size(before); i++) {
+		const json_t *address = json_array_get(before, i);
+
+		if (!lists(after, address))
+			json_array_append_new(c->warnings, json_sprintf("%s is no longer in \"floating\"; list it in this file too "
+									"if servers have it as their gateway",
+									json_string_value(address)));
+	}
+}
+
 static int review(struct change *c, const struct store_view *after, bool has_new_settings)
 {
 	AUTO_JSON json_t *was = file_export(c->view, c->touched, NULL), *is = file_export(after, c->touched, NULL);
@@ -291,6 +314,8 @@ static int review(struct change *c, const struct store_view *after, bool has_new
 		return -ENOMEM;
 	if (cluster_ports_check_settings(after, store_cluster(c->view)->spec, store_cluster(after)->spec, &c->error))
 		return c->error.code;
+	if (c->file_name)
+		warn_of_lost_floating(c, was, is);
 	json_decref(c->lines);
 	c->lines = mesh_difference(was, is);
 	return 0;
