@@ -513,13 +513,12 @@ void settings_release(struct settings *settings)
 
 void settings_usage(void)
 {
-	printf(
-	    "Usage: fairleadd [OPTIONS]\n"
-	    "       fairleadd --static FILE ...   run a load balancer from a file, without a cluster\n"
-	    "\n"
-	    "Runs a node. `docker swarm init` or `docker swarm join` adds it to a cluster.\n"
-	    "If dockerd runs on this host too: export "
-	    "DOCKER_HOST=unix:///run/fairlead/fairlead.sock\n\n");
+	printf("Usage: fairleadd [OPTIONS]\n"
+	       "       fairleadd --static FILE ...   run a load balancer from a file, without a cluster\n"
+	       "\n"
+	       "Runs a node. `fairlead swarm init` or `fairlead swarm join` adds it to a cluster.\n"
+	       "If dockerd runs on this host too: export "
+	       "DOCKER_HOST=unix:///run/fairlead/fairlead.sock\n\n");
 	for (int i = 0; i < SETTINGS; i++) {
 		const struct setting *s = &table[i];
 		char left[64];

@@ -336,7 +336,7 @@ static void told(void *context, const Fl__SessionInfo *info)
 	if (info->has_trust && info->trust.len)
 		node_take_trust(node, &info->trust);
 	if (info->removed)
-		say(LOG_WARN, "this node was removed from the swarm: `docker swarm leave` ends it");
+		say(LOG_WARN, "this node was removed from the swarm: `fairlead swarm leave` ends it");
 	else if (info->renew_certificate ||
 		 (info->has_role && (info->role == FL__NODE_SPEC__ROLE__MANAGER) != manages))
 		node_renew(node);

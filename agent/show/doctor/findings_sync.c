@@ -6,6 +6,9 @@
 
 #include "agent/show/doctor/findings.h"
 
+#define CURE_FILES   "fairlead reload   # with the same file on all nodes"
+#define CURE_MEMBERS "fairlead node ls   # on a manager: both nodes must be ready members of its cluster"
+
 enum { LAG_MAX_MS = 2000 };
 
 static void cure_port(json_t *all, const struct facts *f)
@@ -63,7 +66,7 @@ static void judge_peer(json_t *all, const struct facts *f, const struct dp_sync_
 		findings_add(all, FINDING_WARNING, "sync", "this node exchanges no flows with %s, which %s", peer.text,
 			     p->state == DP_SYNC_CURRENT ? "does not reach this node's port" : dp_sync_state_text(p->state));
 		if (p->state == DP_SYNC_WRONG_KEY)
-			findings_cure(all, "fairlead reload   # with the same file on all nodes");
+			findings_cure(all, "%s", f->is_static ? CURE_FILES : CURE_MEMBERS);
 		else if (may_be_filtered(f, p))
 			cure_port(all, f);
 		return;
@@ -72,11 +75,10 @@ static void judge_peer(json_t *all, const struct facts *f, const struct dp_sync_
 		     "flows of %s: lag %.1f s; dropped copies: %" PRIu64 " for a full table, %" PRIu64
 		     " of unknown services, %" PRIu64 " for a slow peer",
 		     peer.text, (double)p->lag_ms / 1000, p->full, p->unknown, p->slow);
-	if (p->is_incomplete)
-		findings_cure(all, "%s",
-			      p->full
-				  ? "fairlead export   # raise limits.flows in that file, apply it, and reboot each node in turn"
-				  : "fairlead reload   # with the same file on all nodes");
+	if (p->is_incomplete && p->full)
+		findings_cure(all, "fairlead export   # raise limits.flows in that file, apply it, and reboot each node in turn");
+	else if (p->is_incomplete)
+		findings_cure(all, "%s", f->is_static ? CURE_FILES : CURE_MEMBERS);
 }
 
 /* A single balancer has promised no failover. */

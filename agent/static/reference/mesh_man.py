@@ -18,7 +18,9 @@ fairlead\-mesh.json \- the configuration of a Fairlead load balancer
 .SH DESCRIPTION"""
 FOOT = r""".SH SEE ALSO
 .BR fairlead\-balancer (8),
-.BR fairleadd (8),
+and in the package fairlead
+.BR fairleadd (8)
+and
 .BR fairlead (1)
 .PP
 The pages whose names end in .md are in /usr/share/doc/fairlead/docs."""

@@ -173,7 +173,7 @@ class SwarmTest(unittest.TestCase):
         self.joined(self.two, self.one)
         since = len(self.two.said())
         self.assertEqual(self.one.ask("DELETE", f"/nodes/{self.two.swarm()['NodeID']}?force=1")[0], 200)
-        eventually(lambda: "this node was removed from the swarm: `docker swarm leave` ends it" in self.two.said()[since:], "it says so")
+        eventually(lambda: "this node was removed from the swarm: `fairlead swarm leave` ends it" in self.two.said()[since:], "it says so")
         self.assertEqual(self.two.ask("POST", "/swarm/leave"), (200, None))
 
     # -- roles -----------------------------------------------------------------------------------
