@@ -438,6 +438,7 @@ class StaticTest(Faults, Example, unittest.TestCase):
             self.assertEqual(findings(self.node, "fault"), [])
 
     def test_narrow_paths_that_work_are_no_fault(self):
+        self.addCleanup(self.node.run, "ip -6 route flush cache")  # the node would keep to the narrow path's MTU for ten minutes
         self.change(self.farm.gateway, "ip link set eth1 mtu 1400", "ip link set eth1 mtu 1500")
         with self.small_mtu(self.one), self.filtered(self.two, f"{self.pings()} meta length > 1400 drop"):
             self.assert_stays_sound()
