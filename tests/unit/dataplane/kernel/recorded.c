@@ -856,6 +856,11 @@ bool sync_has_peer(const struct sync *sync)
 {
 	return sync;
 }
+void old_frontends_follow(struct old_frontends *old, uint64_t digest, uint64_t now_ms)
+{
+	(void)old, (void)digest, (void)now_ms;
+}
+
 void old_sources_keep(struct old_sources *old, const struct lb_tables *tables, const char *pin_dir, struct dp_mesh *mesh)
 {
 	(void)old, (void)tables, (void)pin_dir, (void)mesh;
