@@ -84,6 +84,13 @@ class CommandsTest(Cluster, unittest.TestCase):
         wait_for(lambda: body_of(self.client, FRONT, 8000), WAIT_S, "the new service answers")
         self.assertIn("- web\n", self.run_on(None, "rollback").stdout)
 
+    def test_refusal_of_a_renamed_service_names_prune(self):
+        self.apply([self.web(name="old")])
+        hint = "The cluster keeps service old, which the file does not list; --prune removes it"
+        self.assertIn(hint, self.apply([self.web()], refused=True))
+        self.assertNotIn("--prune", self.apply([self.web(name="old"), self.web()], refused=True))
+        self.assertIn("- old\n", self.apply([self.web()], "--prune"))
+
     def test_dry_run_prune_and_exchanged_ports(self):
         first, second = self.web(self.one, name="first"), self.web(self.two, name="second", port=8001)
         self.apply([first, second])

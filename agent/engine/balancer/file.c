@@ -127,6 +127,19 @@ static int check_capacity(const struct mesh *mesh, struct error *error)
 	return 0;
 }
 
+/* The stored services follow the file's, from `first` on. So a conflict is reported of the one that the user has not written. */
+static void suggest_pruning(const struct store_view *view, const json_t *whole, size_t first, struct error *error)
+{
+	const struct error was = *error;
+	const char *at = strstr(was.message, SERVICES);
+	const json_t *blamed = at ? take_item(&at, SERVICES, json_object_get(whole, "services"), first) : NULL;
+	const char *name = json_text(blamed, "name");
+
+	if (name && file_may_prune(service_named(view, name)))
+		error_set(error, was.code, "%s. The cluster keeps service %s, which the file does not list; --prune removes it",
+			  was.message, name);
+}
+
 int file_check(const struct store_view *view, json_t *file, const char *name, const json_t *removed, struct mesh **mesh,
 	       struct error *error)
 {
@@ -149,6 +162,8 @@ int file_check(const struct store_view *view, json_t *file, const char *name, co
 	json_object_set(whole, "services", all);
 	if (!mesh_read_for_cluster(whole, name ?: "", mesh, error))
 		return check_capacity(*mesh, error);
+	if (name)
+		suggest_pruning(view, whole, json_array_size(own), error);
 	file_name_positions(whole, name ? json_array_size(own) : 0, error);
 	return error->code;
 }
