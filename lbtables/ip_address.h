@@ -68,9 +68,10 @@ static inline int ip_address_compare(struct ip_address a, struct ip_address b)
 	return memcmp(&a, &b, sizeof(a));
 }
 
+/* Searches among a service's servers spend their time here, and with -Os memcmp is a call. The last word differs most often. */
 static inline bool ip_address_equals(struct ip_address a, struct ip_address b)
 {
-	return ip_address_compare(a, b) == 0;
+	return a.in6.s6_addr32[3] == b.in6.s6_addr32[3] && IN6_ARE_ADDR_EQUAL(&a.in6, &b.in6);
 }
 
 /* Within 127.0.0.0/8, or ::1. */
