@@ -360,7 +360,7 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 		return "no other node has their flows; remove \"sync\": false";
 	if (!failover_sync_port(mesh))
 		return "no other node has their flows; "
-		       "list 2 to 16 balancers in \"nodes\", or in a cluster choose them by \"constraints\"";
+		       "list all balancers in \"nodes\", at most 16, or in a cluster choose them by \"constraints\"";
 	if (failover_sharing_gap(mesh, s))
 		return failover_sharing_gap(mesh, s);
 	if (has_fixed_source(mesh, s) || lacks_source(mesh, s)) {

@@ -33,6 +33,10 @@ class Watched(Premises):
     def web(cls, *more):
         return service("web", HTTP, HTTP, [cls.one, *more], addresses=[VIP], check={"type": "tcp"})
 
+    def serve(self, services):
+        """Without a key, which would say that other balancers run the file too."""
+        self.node.reload({"services": services}, timeout=WAIT_S)
+
     def ask(self, query):
         said = body_of(self.node, "127.0.0.1", 9090, f"/api/v1/query?query={urllib.parse.quote(query)}", timeout=WAIT_S) or ""
         return json.loads(said)["data"]["result"] if said.startswith('{"status":"success"') else []
