@@ -262,7 +262,7 @@ class FaultsTest(Cluster, unittest.TestCase):
         if IS_LONG:
             self.assertLess(time.monotonic() - began, ANSWER_S)
         self.assertEqual((status["complete"], self.web(status)["usable"], status["addresses"][0]["holders"]), (False, 2, [self.holder.name]))
-        self.assertGreater(self.web(status)["rates"]["connections"], 0)
+        self.wait_status(lambda status: self.web(status)["rates"]["connections"] > 0, "the node shows its own rate", self.holder)
 
     def test_firewall_stops_the_copies(self):
         self.filter(self.standby, f"tcp dport {SYNC_PORT} drop")
