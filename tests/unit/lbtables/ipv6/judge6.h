@@ -43,7 +43,7 @@ static inline const char *judge6_rewritten(struct judged in, struct judged out)
 
 	if (judge6_header(out))
 		return judge6_header(out);
-	if (!ip_is_6(out.ip) && !ip_check_valid(out.ip))
+	if (!ip_is_6(out.ip) && ip_check_valid(out.ip) != (translated || ip_check_valid(in.ip)))
 		return "the IPv4 header's checksum";
 	if (icmp && translated)
 		return upper_check_valid(out.ip) ? NULL : "a translated error's checksum";
@@ -58,6 +58,16 @@ static inline const char *judge6_rewritten(struct judged in, struct judged out)
 	return after.offset || after.more || upper_check_valid(in.ip) == upper_check_valid(out.ip) ? NULL : "the checksum";
 }
 
+/* The tunnel also brings IPv4 clients' fragments, which have no port that could be unpublished. */
+static inline bool judge6_shows_client(struct judged in, struct judged out)
+{
+	if (!ip_is_6(in.ip))
+		return !ip_is_6(out.ip) && get32(in.ip + 12) == get32(out.ip + 12);
+	if (ip_is_6(out.ip))
+		return memcmp(in.ip + 8, out.ip + 8, 16) == 0;
+	return out.ip[12] >> 2 == 240 >> 2; /* a pseudo address */
+}
+
 static inline const char *judge6_delivery(struct judged in, struct judged out, uint32_t ifindex)
 {
 	const struct upper_layer u = upper_layer(out.ip);
@@ -67,7 +77,7 @@ static inline const char *judge6_delivery(struct judged in, struct judged out, u
 		return "a task got a packet for an address that is no frontend";
 	if (ip_is_6(out.ip) ? !native || !judge6_is(out.ip + 24, TASK6) : get32(out.ip + 16) != TASK_ADDR(0, native ? 1 : 2))
 		return "the task's address";
-	if (ip_is_6(out.ip) ? memcmp(in.ip + 8, out.ip + 8, 16) != 0 : out.ip[12] >> 2 != 240 >> 2)
+	if (!judge6_shows_client(in, out))
 		return "the client's address";
 	if ((u.proto == PROTO_TCP || u.proto == PROTO_UDP) && !u.offset && get16(out.ip + u.at + 2) != MESH6_TARGET)
 		return "a packet has reached a port that is not published";
