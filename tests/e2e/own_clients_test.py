@@ -37,6 +37,12 @@ def connect_as_program(host, address):
     return made
 
 
+def discard_trials(listener):
+    """A cluster's apply has opened a connection to a new server, and has reset it."""
+    while select.select([listener], [], [], 0)[0]:
+        listener.accept()[0].close()
+
+
 class OwnClients:
     def entry(self, backends, target=TARGET, **keys):
         self.name = self.id().rpartition(".")[2].replace("_", "-")[:40]
@@ -65,6 +71,7 @@ class OwnClients:
             primary = {"address": address or first.ip}
             backup = {"address": self.two.ip6 if address else self.two.ip, "backup": True}
             self.publish([self.entry([primary, backup], target, **keys)])
+            discard_trials(old)
             ends = [end for host in clients or self.lab.hosts for each in frontends for end in self.open(old, host, each)]
             self.wait_known(len(ends) // 2)
             self.publish([self.entry([primary | {"state": "down"}, backup], target, **keys)])
