@@ -8,6 +8,7 @@ A cluster's published ports for who is on its nodes: their programs, docker exec
 import json
 import unittest
 
+from localhost_test import HOOKS
 from swarm_support import Swarm, wait_for
 
 TRIES_MAX = 200
@@ -105,7 +106,7 @@ class LocalhostSwarmTest(Swarm):
         self.running("web", 2)
         worker = self.lab.host(2)
         hooks = "bpftool -j cgroup show /run/fairlead-cgroup2"
-        wait_for(lambda: len(json.loads(worker.output(hooks) or "[]")) == 7, 30, "the hooks are there")
+        wait_for(lambda: len(json.loads(worker.output(hooks) or "[]")) == HOOKS, 30, "the hooks are there")
         token = self.manager.engine.get("/swarm")["JoinTokens"]["Worker"]
         left = worker.engine.get("/info")["Swarm"]["NodeID"]
         worker.docker("swarm", "leave")

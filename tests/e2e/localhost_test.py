@@ -19,6 +19,7 @@ EMPTY, EMPTY_UDP, FREE = 9000, 9001, 9002
 LOOPBACK = ("localhost", "127.0.0.1", "[::1]", "0.0.0.0", "127.1.2.3", "[::ffff:127.0.0.1]")
 SOURCE = "169.254.255.42"  # what a task sees as the node's own address
 TRIES_MAX = 200
+HOOKS = 8  # connect, sendmsg, recvmsg and getpeername, in each family
 
 # What tasks send leaves with the node's address, as in a cluster.
 MASQUERADE = ("nft 'add table ip nat; add chain ip nat out { type nat hook postrouting priority 100; }; "
@@ -257,7 +258,7 @@ class LifeTest(Localhost):
     def test_daemon_is_killed_and_comes_back(self):
         open_before = self.open_connection()
         answer, before = self.talk(open_before), self.hooks()
-        self.assertEqual(len(before), 7)
+        self.assertEqual(len(before), HOOKS)
         for number in (signal.SIGKILL, signal.SIGTERM):
             self.node.kill_daemon(number)
             self.assert_answers(self.node.run, "localhost")
