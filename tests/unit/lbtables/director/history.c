@@ -160,7 +160,7 @@ static uint32_t promise_s(const struct history *h, const struct slot *c)
 	if (c->udp)
 		return scarce ? 4 : h->udp_s; /* site_test.c holds a scarce port to its whole timeout */
 	if (c->fin_client && c->fin_server && !scarce)
-		return c->crowding <= LB_CONN_CROWDED ? 60 : 60 >> (c->crowding - LB_CONN_CROWDED);
+		return c->crowding <= LB_CONN_CROWDED ? 60 : 60U >> (c->crowding - LB_CONN_CROWDED);
 	if (c->phase != OPEN || (c->fin_client && (c->fin_server || is_one_way(c))))
 		return scarce ? 1 : 60;
 	if (is_one_way(c) ? h->options.crowded : c->fin_client || c->fin_server)
