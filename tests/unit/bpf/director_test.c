@@ -177,6 +177,27 @@ static struct outcome run_on_host(struct lb_env *env, struct packet *p, bool fro
 	return (env->tables->director.ipv6.pools ? families_direct : bed_direct)(env, p, from_node);
 }
 
+/*
+ * The targets' fast paths note a reply in its flow before they find it too long, and leave it to a second decision. That differs
+ * only for a padded ACK that has just finished its connection, whose payload it withholds. after: gets the tables.
+ */
+static struct outcome run_as_targets_do(struct lb_env *env, struct packet *p, bool from_node, struct state *after)
+{
+	struct packet again = *p;
+	const struct outcome first = run_on_host(env, p, from_node);
+	struct outcome second;
+
+	transfer(after, &env->tables->director, false);
+	if (first.action != LB_DIRECT_ICMP)
+		return first;
+	second = run_on_host(env, &again, from_node);
+	if (second.action != LB_DIRECT_TO_CLIENT)
+		return first;
+	transfer(after, &env->tables->director, false);
+	*p = again;
+	return second;
+}
+
 /* It leaves no trace in the history. */
 static void compare(const struct lb_env *history, const struct packet *frame, bool from_node)
 {
@@ -193,8 +214,7 @@ static void compare(const struct lb_env *history, const struct packet *frame, bo
 	BED_CHECK(host->director->next_server < SERVERS);
 	publish(env->tables);
 	transfer(&before, host, false);
-	o = run_on_host(env, p, from_node);
-	transfer(&want, host, false);
+	o = run_as_targets_do(env, p, from_node, &want);
 	for (enum path path = from_node ? PATH_EGRESS : PATH_XDP; path <= (from_node ? PATH_EGRESS : PATH_TC); path++) {
 		const uint64_t count = counted(&o);
 		const char *problem;
