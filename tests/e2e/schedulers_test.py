@@ -11,7 +11,7 @@ Schedulers, max-connections and affinity with real kernels, in static mode. test
 import collections
 import unittest
 
-from support import make_socket, start_lab
+from support import make_socket, start_lab, wait_peers_answer
 
 from lab import wait_for
 from lab.meshes import PORT, VIP, StaticMesh
@@ -27,6 +27,7 @@ class SchedulersTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.mesh = StaticMesh(start_lab(cls, hosts=3), [1, 2, 3] * 2)
+        wait_peers_answer(cls.mesh.lab)  # no scheduler offers a connection to a silent node
 
     def setUp(self):
         self.connections = self.enterContext(self.mesh.connections())

@@ -253,10 +253,14 @@ def checksum_errors(lab):
 
 
 def wait_peers_answer(lab):
-    """A static node without a next hop to its peer counts that as dead if it starts 3 s later, until it has read a probe's answer."""
+    """A static node counts a peer that starts 3 s later as silent, and perhaps as dead, until it has read a probe's answer."""
+    two_rounds = 4 * (len(lab.hosts) - 1)  # the counter has probes and replies
+
     def has_heard(host):
-        log = host.daemon.log()
-        return reasons(host)["tunnel_probe"] >= 4 and log.count("does not answer; its backends") == log.count("answers again")
+        if reasons(host)["tunnel_probe"] < two_rounds:
+            return False
+        nodes = json.loads(host.fairlead("status", "--json", check=False))["nodes"]
+        return all(node["state"] != "unreachable" for node in nodes)
     wait_for(lambda: all(map(has_heard, lab.hosts)), 30, "the nodes know that each answers probes")
 
 
