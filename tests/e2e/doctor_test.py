@@ -13,7 +13,7 @@ import sys
 import threading
 import unittest
 
-from support import BUILD, ECHO, WEB, Http, make_socket, start_lab, wait_for
+from support import BUILD, ECHO, WEB, Http, make_socket, start_lab, wait_for, wait_peers_answer
 
 # Classic BPF: drop (2) what has the echo task's port, and leave the rest to the next filter (-1).
 DROP_ECHO = f"4,40 0 0 36,21 0 1 {ECHO},6 0 0 2,6 0 0 4294967295"
@@ -31,6 +31,7 @@ class DoctorTest(unittest.TestCase):
                                          protocol="udp")])
         lab.blob("file", 1)
         lab.start_daemons(cls.mesh)
+        wait_peers_answer(lab)
 
     def doctor(self):
         """{check: finding}, the worst of each check."""
