@@ -17,7 +17,7 @@ PARSERS = ("tests/unit/agent/dns", "tests/unit/agent/image", "tests/unit/control
 SANITIZED_AGAIN = tuple(f"asan/{name}" for name in (
     "api", "director_site", "raft_disk", "raft_disk_crash", "raft_disk_recover", "raft_linear", "tables", "tables_given", "tables_kill",
     "tables_regions", "director_abandoned", "director_failover", "director_handover", "director_leases", "director_loans_history",
-    "director_proof_history", "director_stale_copies",
+    "director_proof_history", "director_race", "director_stale_copies",
     "election", "election_histories", "events_reader", "mesh_cluster", "schedulers", "user_history"))
 
 # Tests of the tests, and of benchmarks.
@@ -117,6 +117,7 @@ LONGER = (
         "clock_behind", "expired_certificate", "damaged_certificate", "damaged_record", "log_fails_under_way",
         "lost_certificates", "late_address_of_a_named_uplink", "api_over_tcp_*")),
     "e2e/boot_test.LateAddressTest",  # ManagerTest.test_late_address
+    "e2e/busy_site_test.BusySiteTest.test_table_grows_*",  # growth_test, growth_peers_test.ClusterTest
     "e2e/capacity_test.AgreementTest",  # modes_test.SameFilesTest
     "e2e/capacity_test.ClusterLimitsTest",  # RangesTest
     "e2e/capacity_test.LimitsTest",  # RangesTest
@@ -126,6 +127,8 @@ LONGER = (
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
         "BothRoles", "CheckWays", "Ecmp", "FlowEnds", "ForwardDr", "ForwardLocal", "ForwardNat", "Offers", "Pair")),
     "e2e/connection_log_test.GrowthTest",  # LogTest, growth_peers_test
+    "e2e/connection_log_test.CopiesTest",  # LogTest
+    "e2e/connection_log_test.LogTest.test_connection_from_before_*",  # its other cases
     "e2e/connection_log_test.LogTest.test_stuck_*",  # test_full_disk_costs_no_connection
     "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # swarm_test.LoadTest
     "e2e/connections_test.StaticTest.test_adding_backends_*",  # change_test
@@ -174,6 +177,7 @@ LONGER = (
     "e2e/log_test.StaticPairTest",  # ClusterTest, static_mode
     "e2e/failover_test.OldPeerTest",  # upgrade_test
     "e2e/failover_test.PairTest.test_nodes_reboot_*",  # test_holder_loses_power
+    "e2e/failover_test.PairTest.test_router_stays_*",  # test_orderly_stop_loses_no_new_connection
     "e2e/failover_test.PairTest.test_server_stays_*",  # unit test director_stale_copies
     "e2e/ipv6_test.Ipv6Test.test_connections_outlive_*",  # real_servers6_test.RestartTest, ipv6_nodes_test
     "e2e/ipv6_views_test",  # unit test show_ipv6
@@ -185,6 +189,7 @@ LONGER = (
     "e2e/mtu_test.NetworkOptionTest",  # MixedTest
     "e2e/offers_test.OffersTest.test_address_leaves_*",  # test_addresses_of_nat_move_with_the_servers_gateway
     "e2e/no_reply_test.OlderNodeTest",  # unit test mesh_balancing
+    "e2e/node_sockets_test.SocketsTest.test_tcp_sockets_before_*",  # test_program_is_refused_a_flows_port
     "e2e/node_sockets_test.SocketsTest.test_widened_*",  # host_changes_test.FormsTest
     "e2e/offers_test.OffersTest.test_broadcasts_*",  # unit test election
     "e2e/one_writer_test.ClusterDrainTest",  # StaticDrainTest
@@ -199,6 +204,7 @@ LONGER = (
     "e2e/rollback_test.FullTransactionTest",  # RollbackTest
     *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest
     "e2e/proxy_bursts_test.XdpTest.test_nginx_stalls_before_*",  # test_nginx_stalls
+    "e2e/proxy_differential_test.XdpTest",  # proxy_protocol_test, unit test director_proxy
     "e2e/remote_api_test.RemoteApi.test_a_reader_that_stops_*",  # unit test daemon_clients
     "e2e/removal_test.Removal.test_a_node_of_a_cluster",  # maintenance_test.RemovalTest
     "e2e/restart_rings_test",  # swarm_test.LoadTest, boot_test.ManagerTest
@@ -211,6 +217,7 @@ LONGER = (
     "e2e/commands_test.ClusterTest.test_no_option_*",  # test_examples_as_text_and_json, unit test cli_table
     "e2e/commands_test.ClusterTest.test_one_grammar",  # StaticTest
     "e2e/commands_test.StaticTest.test_detach_*",  # small_node_test
+    "e2e/commands_test.StaticTest.test_examples_*",  # the same in ClusterTest
     "e2e/commands_test.StaticTest.test_no_option_*",  # test_examples_as_text_and_json, unit test cli_table
     "e2e/shortage_test",  # the unit tests named refused
     "e2e/slow_start_test.ClusterServersTest",  # ServersTest
@@ -229,6 +236,8 @@ LONGER = (
     "e2e/swarm_test.NewClusterTest",  # swarm_secure_test
     "e2e/sync_key_test",  # site_faults_test, manual_test
     "e2e/systemd_test.Hanging",  # Notify, Failing
+    *(f"e2e/takeover_test.{name}Test" for name in (  # TakeoverTest, DownloadTest, unit test director_proof_history
+        "Cookie", "Ecmp", "Firewall", "HalfClosed", "Listening", "OtherForwarding", "Unfinished", "VanishedClient")),
     "e2e/udp_sender_test",  # localhost_test.LifeTest
     "e2e/upgrade_test.ServersInClusterTest",  # unit test mesh_balancing
     "e2e/upgrade_test.UpgradeTest.test_servers_beside_tasks",  # test_servers, test_cluster
