@@ -177,74 +177,86 @@ static struct outcome run_on_host(struct lb_env *env, struct packet *p, bool fro
 	return (env->tables->director.ipv6.pools ? families_direct : bed_direct)(env, p, from_node);
 }
 
-/*
- * The targets' fast paths note a reply in its flow before they find it too long, and leave it to a second decision. That differs
- * only for a padded ACK that has just finished its connection, whose payload it withholds. after: gets the tables.
- */
-static struct outcome run_as_targets_do(struct lb_env *env, struct packet *p, bool from_node, struct state *after)
-{
-	struct packet again = *p;
-	const struct outcome first = run_on_host(env, p, from_node);
-	struct outcome second;
+/* What the host makes of a frame. */
+struct expected {
+	struct outcome outcome;
+	struct packet frame;
+	struct state tables;
+};
 
-	transfer(after, &env->tables->director, false);
-	if (first.action != LB_DIRECT_ICMP)
-		return first;
-	second = run_on_host(env, &again, from_node);
-	if (second.action != LB_DIRECT_TO_CLIENT)
-		return first;
-	transfer(after, &env->tables->director, false);
-	*p = again;
-	return second;
+static void expect(struct lb_env *env, const struct packet *in, bool from_node, struct expected *e)
+{
+	e->frame = *in;
+	e->outcome = run_on_host(env, &e->frame, from_node);
+	transfer(&e->tables, &env->tables->director, false);
 }
 
-/* It leaves no trace in the history. */
-static void compare(const struct lb_env *history, const struct packet *frame, bool from_node)
+static void run_in_kernel(enum path path, struct state *before, const struct packet *in, struct expected *want)
 {
-	static struct state before, want, got;
-	static struct lb_env copy;
+	static struct state got;
+	const struct outcome *o = &want->outcome;
+	const uint64_t count = counted(o);
+	const char *problem;
+	struct bpf_run out;
+	bool xdp;
+
+	transfer(before, &maps.tables.director, true);
+	xdp = run(path, in, &out);
+	transfer(&got, &maps.tables.director, false);
+	problem = compare_frames(o, &want->frame, &out, xdp, path);
+	if (!problem && counted(o) - count != (o->reason >= LB_REASON_DIRECTOR_FIRST))
+		problem = "the counter";
+	/* tc's second decision on a frame that XDP has passed need not be idle, but changes no bytes. */
+	if (!problem && (xdp || path != PATH_XDP) && memcmp(&got, &want->tables, sizeof(got)))
+		problem = "the tables";
+	by_xdp += xdp;
+	if (!problem)
+		return;
+	fprintf(stderr, "frame %u, path %u: %s. Action %d, reason %u, returned %d\n", frames, path, problem, o->action, o->reason,
+		(int)out.retval);
+	dump("in  ", in->bytes + in->head, in->length);
+	dump("host", packet_at(&want->frame, 0), want->frame.length);
+	dump("BPF ", out.bytes, out.length);
+	abort();
+}
+
+/*
+ * It leaves no trace in the history.
+ *
+ * A target may note a frame in its flow, find it too long, and leave it to a second decision. XDP does so in either direction, and
+ * the others' fast paths with a reply. The decisions differ for a padded ACK that finishes its connection, whose payload lies
+ * behind its sender's FIN.
+ */
+static void compare(const struct lb_env *history, const struct packet *in, bool from_node)
+{
+	static struct expected first, second;
+	static struct state before;
+	static struct lb_env env;
 	const struct lb_director_tables *host = &history->tables->director;
-	const struct packet in = *frame;
-	struct packet by_host = in, *p = &by_host;
-	struct lb_env *env = &copy;
-	struct outcome o;
+	struct expected *of_xdp = &first, *of_others = &first;
 
-	copy = *history;
-	fake_clock_set(env->now_ns);
+	env = *history;
+	fake_clock_set(env.now_ns);
 	BED_CHECK(host->director->next_server < SERVERS);
-	publish(env->tables);
+	publish(env.tables);
 	transfer(&before, host, false);
-	o = run_as_targets_do(env, p, from_node, &want);
-	for (enum path path = from_node ? PATH_EGRESS : PATH_XDP; path <= (from_node ? PATH_EGRESS : PATH_TC); path++) {
-		const uint64_t count = counted(&o);
-		const char *problem;
-		struct bpf_run out;
-		bool xdp;
-
-		transfer(&before, &maps.tables.director, true);
-		xdp = run(path, &in, &out);
-		transfer(&got, &maps.tables.director, false);
-		problem = compare_frames(&o, p, &out, xdp, path);
-		if (!problem && counted(&o) - count != (o.reason >= LB_REASON_DIRECTOR_FIRST))
-			problem = "the counter";
-		/* tc's second decision on a frame that XDP has passed need not be idle, but changes no bytes. */
-		if (!problem && (xdp || path != PATH_XDP) && memcmp(&got, &want, sizeof(got)))
-			problem = "the tables";
-		if (problem) {
-			fprintf(stderr, "frame %u, path %u: %s. Action %d, reason %u, returned %d\n", frames, path, problem,
-				o.action, o.reason, (int)out.retval);
-			dump("in  ", in.bytes + in.head, in.length);
-			dump("host", packet_at(p, 0), p->length);
-			dump("BPF ", out.bytes, out.length);
-			abort();
-		}
-		by_xdp += xdp;
+	expect(&env, in, from_node, &first);
+	if (first.outcome.reason == LB_REASON_ICMP_TOO_BIG) {
+		expect(&env, in, from_node, &second);
+		of_xdp = &second;
+		if (second.outcome.action == LB_DIRECT_TO_CLIENT)
+			of_others = &second;
 	}
-	if (!from_node)
-		run_in_process(env, &before, &want, &in, &o, p);
+	if (from_node) {
+		run_in_kernel(PATH_EGRESS, &before, in, of_others);
+	} else {
+		run_in_kernel(PATH_XDP, &before, in, of_xdp);
+		run_in_kernel(PATH_TC, &before, in, of_others);
+		run_in_process(&env, &before, &of_others->tables, in, &of_others->outcome, &of_others->frame);
+	}
 	transfer(&before, host, true);
 	frames++;
-	actions[o.action]++;
+	actions[of_others->outcome.action]++;
 }
 
 static struct outcome compare_and_run(struct lb_env *env, struct packet *p, bool from_node)
