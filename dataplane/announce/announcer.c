@@ -445,6 +445,7 @@ static int apply_family(struct announcer *announcer, bool ipv6, const char *pin_
 	a->awaits_flows = list->awaits_flows;
 	a->shares.director = list->director ? list->director->director : NULL;
 	a->shares.ties_families = list->mesh.ties_families;
+	a->shares.announces_ipv6_first = list->mesh.announces_ipv6_first;
 	err = offers_set(&a->offers, a->pinned, list) ?: witnesses_set_nodes(&a->witnesses, &list->mesh);
 	witnesses_list_servers(&a->witnesses, &list->mesh);
 	return err;

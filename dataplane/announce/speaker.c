@@ -115,6 +115,18 @@ static void prepare_for_move(struct speaker_family *f)
 	follow_handover(f);
 }
 
+/*
+ * The clients' family goes before the servers'. Else a client's answer to a keep-alive (lbtables/director/lb_proof.h) could pass
+ * the former holder, and Linux answers no other keep-alive for 500 ms.
+ */
+static void send_frames(struct speaker *s, struct speaker_family *const families[], int count)
+{
+	const bool is_reversed = families[0]->shares.announces_ipv6_first;
+
+	for (int i = 0; i < count; i++)
+		election_send(&families[is_reversed ? count - 1 - i : i]->election, send_frame, s);
+}
+
 /* One family, or two that are tied. Those share a survey, so that their bids are alike. */
 static void tick_together(struct speaker *s, struct speaker_family *const families[], int count)
 {
@@ -130,10 +142,9 @@ static void tick_together(struct speaker *s, struct speaker_family *const famili
 	election_tick(&first->election, dp_now_ms());
 	for (int i = 0; i < count; i++)
 		prepare_for_move(families[i]);
-	for (int i = 0; i < count; i++) {
-		election_send(&families[i]->election, send_frame, s);
+	send_frames(s, families, count);
+	for (int i = 0; i < count; i++)
 		is_competing |= families[i]->election.is_competing;
-	}
 	if (is_competing)
 		survey_send(&first->survey, &first->shares.targets);
 	else

@@ -32,7 +32,7 @@ struct speaker_shares {
 	struct survey_targets targets;
 	struct sync_board *board;
 	struct lb_director *director; /* learns of a takeover before the neighbours do; may be NULL */
-	bool ties_families;
+	bool ties_families, announces_ipv6_first;
 };
 /* With the lock, once the election has its facts. It rests until the first call. */
 void speaker_share(struct speaker *speaker, bool ipv6, struct speaker_shares shares);

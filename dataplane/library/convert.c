@@ -305,7 +305,10 @@ static void add_servers(const struct mesh *mesh, const struct host *host, const 
 	for (const struct ip_address *a = from->sources; sources_be && sources6 && a < from->sources + from->source_count; a++) {
 		if (!takes_source(mesh, host, from, *a, &plan->dp))
 			continue;
-		plan->dp.ties_families |= ties_families(mesh, from, *a);
+		if (ties_families(mesh, from, *a)) {
+			plan->dp.ties_families = true;
+			plan->dp.announces_ipv6_first |= !ip_address_is6(*a);
+		}
 		if (ip_address_is6(*a))
 			sources6[to->source6_count++] = a->in6;
 		else

@@ -4,6 +4,7 @@
 import contextlib
 import json
 import os
+import re
 import signal
 import unittest
 
@@ -13,6 +14,7 @@ from premises import WAIT_S, Premises
 from support import connect, wait_for
 from lab import releases
 from lab.announced import announced, wait_holder
+from lab.capture import Capture
 from lab.connections import Connections
 from lab.lab import KEY
 from lab.servers import ECHO, HTTP, LINES, VIP, service
@@ -34,6 +36,30 @@ class PairDpdkTest(PairTest):
 
 class EcmpTest(Ecmp, unittest.TestCase):
     mode = "tc"
+
+
+class TiedFamiliesTest(Balancers, unittest.TestCase):
+    mode, forwards = "tc", ("fullnat",)
+
+    def first_announced(self, crossing):
+        """By the successor of a holder that stops, in a mesh with only this service."""
+        mesh = self.mesh(services=[crossing], floating=crossing["sources"])
+        self.start_all(mesh)
+        holder, successor = self.holder()
+        mac = successor.output(f"cat /sys/class/net/{successor.uplink}/address")
+        with Capture(self.router, f"ether src {mac} and ether multicast") as capture:
+            holder.kill_daemon(signal.SIGTERM)
+            wait_for(lambda: {row["state"] for row in announced(successor).values()} == {"holder"}, WAIT_S, "the successor holds all")
+            frames = "\n".join(capture.lines())
+        found = re.search(r"who-has (\S+) tell \1,|neighbor advertisement, tgt is (\S+),", frames)
+        self.assertTrue(found, frames)
+        return found[1] or found[2]
+
+    def test_clients_family_is_announced_before_the_servers(self):
+        """Else a server that speaks between the two waits for its third retransmission."""
+        for crossing in self.services("lines", LINES + 10, LINES + 10, "fullnat", crosses=True):
+            with self.subTest(crossing["name"]):
+                self.assertEqual([self.first_announced(crossing)], crossing["addresses"])
 
 
 class BadPeersTest(Balancers, unittest.TestCase):
