@@ -133,7 +133,7 @@ static void hand_over(uint32_t from, uint32_t to)
 {
 	struct lb_director *successor = director_of(to);
 
-	successor->took_over = (uint16_t)(all.at[to].bed->env.now_ns >> LB_TICK_SHIFT);
+	successor->took_over = (uint16_t)(all.at[to].bed->env.now_ns >> LB_TICK_SHIFT) ?: UINT16_MAX;
 	successor->defers = LB_DEFERS_TO_COPIES;
 	director_of(from)->defers = LB_DEFERS_TO_HOLDER;
 	run_traffic(to, below(300));
