@@ -178,7 +178,18 @@ static bool has_client_of(const struct copies *c, uint32_t index, const struct e
 	return key->addrs == e->conn.addrs && key->ports == e->conn.ports;
 }
 
-/* The stale copy may have replaced whatever the peers had of its client. A close in a note makes the next scan send COPY_NEW. */
+/*
+ * A close in a note makes the first scan after the handover send COPY_NEW. No flow is aborted without a reset, so the note also
+ * differs from a flow that closes meanwhile.
+ */
+static void send_again(struct copy_note *note)
+{
+	const struct lb_conn closed = {.word = LB_CONN_LIVE | COPY_OPENED | LB_CONN_FINS | LB_CONN_ABORTED};
+
+	note->state = note_for(&closed).state;
+}
+
+/* The stale copy may have replaced whatever the peers had of its client. */
 void notes_correct(struct copies *c, const struct entry *stale)
 {
 	const uint64_t now = c->now_ns >> LB_TICK_SHIFT;
@@ -190,7 +201,7 @@ void notes_correct(struct copies *c, const struct entry *stale)
 	find_places(c, stale, places);
 	for (uint32_t i = 0; i < PLACES; i++)
 		if (has_client_of(c, places[i], stale))
-			c->notes->at[places[i]].state |= CLOSED_UNSEEN / LB_CONN_ANSWERED;
+			send_again(&c->notes->at[places[i]]);
 	if (!is_closed(stale->conn.word))
 		send_gone(c, (struct copy_note){0}, ended);
 }
@@ -244,6 +255,9 @@ bool notes_send(struct copies *c, const struct entry *e, enum copy_role role)
 		return false;
 	share(c, e, 0);
 	c->notes->at[e->index].is_ignored = copy.is_ignored != 0; /* the server may not have retransmitted yet */
+	/* At a third node, the former holder's copy of an earlier connection may come after this one. */
+	if (awaits_last_copies(c, e->conn.word) && !(e->conn.word & (LB_CONN_UDP | LB_CONN_BINDING)))
+		send_again(&c->notes->at[e->index]);
 	c->send(c->context, &copy);
 	return true;
 }

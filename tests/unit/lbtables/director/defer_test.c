@@ -199,6 +199,39 @@ static void a_late_close_does_not_stay_with_the_clients_next_connection(void **s
 	assert_open_at_third_node();
 }
 
+static void a_close_that_the_successors_copy_overtakes_does_not_stay(void **state)
+{
+	const struct outcome first = establish_beside_third_node();
+	const uint32_t delivery_ms = PEERS_DELAY_MS + PEERS_STEP_MS;
+
+	(void)state;
+	bed_reply(bed, &first, TCP_FIN | TCP_ACK);
+	all.at[A].to[THIRD].stalls_until_ms = all.now_ms + 2 * delivery_ms + PEERS_STEP_MS;
+	copies_scan(&all.at[A].copies, COPIES_LAST);
+
+	bed = all.at[B].bed;
+	take_over();
+	establish(client(0));
+	peers_pass(&all, delivery_ms);
+	copies_scan(&all.at[B].copies, COPIES_HANDOVER);
+	peers_pass(&all, delivery_ms + 2 * PEERS_STEP_MS);
+	bed->tables.director.director->defers = 0;
+	assert_open_at_third_node();
+}
+
+static void the_peers_hear_of_the_reset_of_a_connection_from_a_handover(void **state)
+{
+	(void)state;
+	establish_beside_third_node();
+	bed = all.at[B].bed;
+	take_over();
+	establish(client(1));
+	copies_scan(&all.at[B].copies, COPIES_HANDOVER);
+	bed_request(bed, client(1), TCP_RST | TCP_ACK);
+	bed->tables.director.director->defers = 0;
+	assert_open_at_third_node(); /* that of the first client */
+}
+
 static void half_a_close_does_not_stay_with_the_clients_next_connection(void **state)
 {
 	const struct outcome first = establish_beside_third_node();
@@ -312,6 +345,8 @@ int main(void)
 	    PAIR(a_standby_translates_the_reply_of_a_nat_server),
 	    PAIR(a_repeated_syn_keeps_its_handshake_at_a_handover),
 	    PAIR(a_late_close_does_not_stay_with_the_clients_next_connection),
+	    PAIR(a_close_that_the_successors_copy_overtakes_does_not_stay),
+	    PAIR(the_peers_hear_of_the_reset_of_a_connection_from_a_handover),
 	    PAIR(half_a_close_does_not_stay_with_the_clients_next_connection),
 	    PAIR(a_successor_passes_nothing_of_a_closed_connection_before_the_last_copies),
 	    PAIR(a_successor_opens_the_udp_flows_of_servers_that_never_reply),
