@@ -3,6 +3,7 @@
 """A server keeps a forged handshake on each source port, and a real client's SYN lies in their windows. Real refusals remain."""
 import contextlib
 import itertools
+import json
 import socket
 import unittest
 
@@ -16,6 +17,8 @@ TCP_REPAIR, TCP_REPAIR_QUEUE, TCP_QUEUE_SEQ, TCP_SEND_QUEUE = 19, 20, 21, 2  # o
 PORTS = itertools.count(7300)
 SOURCE_PORTS = 4
 FORGED_NUMBER = 1000000
+CLIENT_NUMBER = FORGED_NUMBER + 1000
+PROXY_HEADER_MAX = 52  # the node lowers a SYN's number by the header's length
 LIMITS = {"flows": 1 << 16}
 DEAF_PORTS = range(20000, 20100)
 DEAF = f"""table inet deaf {{
@@ -24,6 +27,14 @@ DEAF = f"""table inet deaf {{
         type filter hook input priority 0
         tcp dport {DEAF_PORTS[0]}-{DEAF_PORTS[-1]} tcp flags == ack counter name collisions
         tcp dport {DEAF_PORTS[0]}-{DEAF_PORTS[-1]} drop
+    }}
+}}"""
+# The kernel's own counters also have the resets of the node's probes, which follow a refusal at some time.
+RESETS = f"""table inet resets {{
+    counter of_client {{}}
+    chain out {{
+        type filter hook output priority 0
+        tcp flags & rst == rst tcp ackseq {CLIENT_NUMBER + 1 - PROXY_HEADER_MAX}-{CLIENT_NUMBER + 1} counter name of_client
     }}
 }}"""
 ONE_SYN_A_PORT = """table inet once {
@@ -43,6 +54,7 @@ class ForgedHandshakes(Premises):
     def setUpClass(cls):
         super().setUpClass()
         cls.client.run(["nft", "-f", "-"], input=DEAF)
+        cls.one.run(["nft", "-f", "-"], input=RESETS)
         cls.client.run("echo 0 > /proc/sys/net/ipv4/tcp_timestamps")  # the server would ignore a SYN with an older one
 
     def socket(self, number, address, port=None):
@@ -53,6 +65,11 @@ class ForgedHandshakes(Premises):
 
     def collisions(self):
         return self.client.output("nft list counter inet deaf collisions")
+
+    def resets(self):
+        """How many of a real client's SYNs the server has answered so."""
+        listed = json.loads(self.one.output("nft -j list counter inet resets of_client"))
+        return listed["nftables"][-1]["counter"]["packets"]
 
     def forge(self, front):
         """As in any flood that uses a port twice, a forged SYN then meets an earlier one's handshake."""
@@ -84,17 +101,17 @@ class ForgedHandshakes(Premises):
             yield front, server
 
     def connect(self, front):
-        client = self.enterContext(self.socket(FORGED_NUMBER + 1000, front[0]))
+        client = self.enterContext(self.socket(CLIENT_NUMBER, front[0]))
         client.settimeout(WAIT_S)
         client.connect(front)
         return client
 
     def assert_served_at(self, front, server):
-        before = self.one.snmp()["TcpExtEmbryonicRsts"]
+        before = self.resets()
         client = self.connect(front)
         self.enterContext(server.accept()[0]).send(b"welcome")
         self.assertEqual(client.recv(100), b"welcome")
-        self.assertEqual(self.one.snmp()["TcpExtEmbryonicRsts"], before + 1)
+        self.assertEqual(self.resets(), before + 1)
 
     def test_client_is_served(self):
         for front, server in self.flooded():
@@ -119,9 +136,9 @@ class ForgedHandshakes(Premises):
         self.serve(self.both([self.one], port, **keys)[:len(self.families)], limits=LIMITS)
         for family in self.families:
             before = self.client.snmp()["TcpExtTCPSynRetrans"]
-            resets = self.one.snmp()["TcpOutRsts"]
+            resets = self.resets()
             self.assertRaises(ConnectionRefusedError, self.connect, (family(VIP), port))
-            self.assertEqual(self.one.snmp()["TcpOutRsts"], resets + 1)
+            self.assertEqual(self.resets(), resets + 1)
             yield 1 + self.client.snmp()["TcpExtTCPSynRetrans"] - before
 
     def test_closed_port_refuses_the_first_syn(self):
