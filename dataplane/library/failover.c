@@ -364,6 +364,9 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	if (failover_sharing_gap(mesh, s))
 		return failover_sharing_gap(mesh, s);
 	if (has_fixed_source(mesh, s) || lacks_source(mesh, s)) {
+		if (is_by_arp(s) && (fullnat & ~balancing_families(&s->balancing, mesh->families)))
+			return "fullnat's source stays behind; "
+			       "list an address in each family of the servers in \"floating\" and in \"sources\"";
 		if (is_by_arp(s))
 			return "fullnat's source stays behind; set \"sources\" to the service's address or a \"floating\" one";
 		return "fullnat's source stays behind; set \"sources\" to a \"floating\" address for each node";

@@ -17,6 +17,7 @@ from lab.announced import announced, wait_holder
 from lab.capture import Capture
 from lab.connections import Connections
 from lab.lab import KEY
+from lab.machine import twin
 from lab.servers import ECHO, HTTP, LINES, VIP, service
 from lab.tools import BUILD, program
 
@@ -214,7 +215,9 @@ class CheckTest(Premises, unittest.TestCase):
         routed = {"addresses": [VIP], "announce": "route"}
         on_nodes = [{"address": self.node.ip}, {"address": "10.99.0.2"}]
         on_loopback = [{"address": "127.0.0.1"}]
+        in_ipv6 = {"backends": [{"address": twin("10.99.0.11")}]}
         for words, said in (('"sources" to the service', self.says({}, {})), ('in "floating"', self.says({"forward": "nat"})),
+                            ("each family of the servers", self.says(in_ipv6)),
                             ('in "nodes"', self.says({}, nodes=None)), ('remove "sync"', self.says({}, sync=False)),
                             ("for each node", self.says({**routed, "sources": SOURCES[:1]}, floating=SOURCES[:1])),
                             ("for each node", self.says({**routed, "sources": [VIP]}, vips=[VIP])),
@@ -229,6 +232,7 @@ class CheckTest(Premises, unittest.TestCase):
         for said in (self.says({"sources": [FRONT]}), self.says({"forward": "nat"}, floating=[GATEWAY]), self.says({"forward": "dr"}),
                      self.says({**routed, "sources": SOURCES}, floating=SOURCES), self.says({}, nodes=None, key=None),
                      self.says({"forward": "dr", "scheduler": "rr", "backends": on_nodes}),
+                     self.says({**in_ipv6, "sources": [twin(GATEWAY)]}, floating=[twin(GATEWAY)]),
                      self.says({"sources": [FRONT], "backends": on_nodes}), self.says({"backends": on_loopback})):
             self.assertEqual(said, "0 ")
 
