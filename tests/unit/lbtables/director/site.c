@@ -271,8 +271,10 @@ static void at_client(struct site *s, const struct segment *in)
 			close_socket(s, k);
 	} else if (k->state == CLOSED || (k->state == SYN_SENT && in->ack != k->first + 1)) {
 		reset(s, k, in);
-		if (s->options.backlog && k->state == SYN_SENT && !k->tries++) /* Linux repeats its first SYN at once */
+		if (s->options.backlog && k->state == SYN_SENT && !k->tries) { /* Linux repeats its first SYN at once */
+			k->tries++;
 			transmit(s, k, k->first);
+		}
 	} else if (k->state == TIME_WAIT) {
 		if (in->flags & TCP_FIN)
 			send_segment(s, k, k->next, TCP_ACK, 0);
