@@ -18,6 +18,8 @@
 /* Checks start on this grid, so that they share wake-ups. While one runs, the timer fires at least
  * this often, so that a stall shows. */
 #define TICK_NS (20 * NS_PER_MS)
+/* Checks with a long interval share fewer wake-ups. A check costs less in a large batch. */
+#define WIDE_GRID_NS (5 * TICK_NS)
 /* Being later than this is a stall. */
 #define STALL_NS         (20 * NS_PER_MS)
 #define RETRY_NS         NS_PER_S
@@ -28,6 +30,7 @@
 enum {
 	STEPS_MAX = 32,       /* starts and timeouts in one call */
 	FIRSTS_PER_TICK = 20, /* first checks after a start or a reload */
+	SLOTS_MIN = 20,       /* of the wide grid in an interval */
 };
 
 struct checks {
@@ -320,10 +323,11 @@ static void schedule_new(struct checks *checks, struct check_probe *probe, size_
 {
 	const uint64_t scatter = probe->digest * UINT64_C(0x9e3779b97f4a7c15) >> 32;
 	const int64_t interval = interval_ns(probe);
+	const int64_t grid = interval >= SLOTS_MIN * WIDE_GRID_NS ? WIDE_GRID_NS : TICK_NS;
 
 	probe->phase = PROBE_IDLE;
 	probe->wake_ns = checks->now_ns + (int64_t)(rank / FIRSTS_PER_TICK) * TICK_NS % interval;
-	probe->slot_ns = (probe->wake_ns / TICK_NS + 1 + (int64_t)scatter % (interval / TICK_NS)) * TICK_NS;
+	probe->slot_ns = (probe->wake_ns / grid + 1 + (int64_t)scatter % (interval / grid)) * grid;
 }
 
 /* Stops the probes that no server is linked to. */
