@@ -20,6 +20,17 @@ def wait_until_copied(site, flows):
     wait_for(lambda: all(count(node) >= flows for node in site.nodes), COPY_S, f"each node has {flows} idle flows", every=0.5)
 
 
+def open_flows(forger, holder, client, flows, total):
+    """A table that has yet to grow refuses a part of such a burst."""
+    ports = [(1024 + n, PORT) for n in range(flows)]
+
+    def are_open():
+        for flags in (SYN, ACK):
+            forger.send(f"198.18.0.{client}", ADDRESS, ports, flags)
+        return count(holder) >= total
+    wait_for(are_open, COPY_S, f"the holder has {total} idle flows", every=0.5)
+
+
 def load(site, flows):
     sink = site.farm.add("sink")
     site.lab.router.run(f"ip route add blackhole {FORGED}")
@@ -29,8 +40,7 @@ def load(site, flows):
     site.settle()
     with Forger(sink, site.holder.host) as forger:
         for client, first in enumerate(range(0, flows, PER_CLIENT), 1):
-            ports = [(1024 + n, PORT) for n in range(min(PER_CLIENT, flows - first))]
-            for flags in (SYN, ACK):
-                forger.send(f"198.18.0.{client}", ADDRESS, ports, flags)
+            batch = min(PER_CLIENT, flows - first)
+            open_flows(forger, site.holder, client, batch, first + batch)
     wait_until_copied(site, flows)
     site.note(f"  each node has {flows} idle flows")
