@@ -256,7 +256,7 @@ bool notes_send(struct copies *c, const struct entry *e, enum copy_role role)
 	share(c, e, 0);
 	c->notes->at[e->index].is_ignored = copy.is_ignored != 0; /* the server may not have retransmitted yet */
 	/* At a third node, the former holder's copy of an earlier connection may come after this one. */
-	if (awaits_last_copies(c, e->conn.word) && !(e->conn.word & (LB_CONN_UDP | LB_CONN_BINDING)))
+	if (awaits_last_copies(c, e->conn.word))
 		send_again(&c->notes->at[e->index]);
 	c->send(c->context, &copy);
 	return true;
