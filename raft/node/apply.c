@@ -2,6 +2,9 @@
 /*
  * Committed entries go into the store in order. A snapshot that came in takes its place in that
  * order: nothing behind it is applied before the store is restored, in pieces that the pool reads.
+ *
+ * After a restart or a partition, megabytes are committed at once. A turn of the loop applies about
+ * NODE_PIECE_SIZE of them, so that heartbeats and clients are served in between.
  */
 #include <assert.h>
 #include <errno.h>
@@ -107,6 +110,11 @@ static void answer_reads(struct raft_node *node)
 		waiter.done(waiter.context, 0, node->applied, 0);
 }
 
+static size_t entry_size(const struct raft_entry *entry)
+{
+	return sizeof(*entry) + (entry->data ? entry->data->size : 0);
+}
+
 static void apply_entry(struct raft_node *node, const struct raft_entry *entry)
 {
 	const struct raft_bytes *data = entry->data;
@@ -123,19 +131,27 @@ static void apply_entry(struct raft_node *node, const struct raft_entry *entry)
 		node_fail(node, -EBADMSG, "entry %" PRIu64 ": not a membership", entry->index);
 	node->applied = entry->index;
 	node->applied_term = entry->term;
-	node->log_bytes += sizeof(*entry) + (data ? data->size : 0);
+	node->log_bytes += entry_size(entry);
 	answer_proposals(node, entry->index, entry->term, result);
 }
 
-static void apply_entries(struct raft_node *node, struct apply_item *item)
+/* true: the rest of them waits for the next turn. */
+static bool apply_entries(struct raft_node *node, struct apply_item *item, size_t *turn_bytes)
 {
 	while (item->done < item->count && !node->failed) {
-		struct raft_entry *entry = &item->entries[item->done++];
+		struct raft_entry *entry = &item->entries[item->done];
 
+		if (*turn_bytes >= NODE_PIECE_SIZE) {
+			node_wake(node);
+			return true;
+		}
+		*turn_bytes += entry_size(entry);
+		item->done++;
 		apply_entry(node, entry);
 		raft_bytes_release(entry->data);
 		entry->data = NULL;
 	}
+	return false;
 }
 
 /* -- a snapshot that came in ------------------------------------------------------------------- */
@@ -283,12 +299,13 @@ static bool restore_first(struct raft_node *node, struct apply_item *item)
 
 void node_apply(struct raft_node *node)
 {
+	size_t turn_bytes = 0;
+
 	while (node->apply_first && !node->failed) {
 		struct apply_item *item = node->apply_first;
+		const bool waits = item->entries ? apply_entries(node, item, &turn_bytes) : restore_first(node, item);
 
-		if (item->entries)
-			apply_entries(node, item);
-		else if (restore_first(node, item))
+		if (waits)
 			break;
 		if (!node->failed)
 			drop_first(node);

@@ -104,6 +104,31 @@ static void each_who_waits_hears_of_its_own_entry(void **state)
 	assert_string_equal(settle(), "restore 3, apply 4, 3 unknown, 4 gives 0");
 }
 
+static void commit_large(uint64_t first, size_t count, size_t size)
+{
+	static const uint8_t command[NODE_PIECE_SIZE];
+	struct raft_entry *entries = commit(first, count);
+
+	for (size_t i = 0; i < count; i++)
+		entries[i].data = raft_bytes_new(command, size);
+}
+
+static void a_long_queue_is_applied_over_several_turns(void **state)
+{
+	uv_handle_t *hurry = (uv_handle_t *)&node->hurry;
+
+	(void)state;
+	await(&node->reads, 5, 0);
+	commit_large(1, 3, NODE_PIECE_SIZE / 2);
+	commit_large(4, 2, NODE_PIECE_SIZE);
+	assert_string_equal(settle(), "apply 1, apply 2");
+	assert_true(uv_is_active(hurry));
+	assert_string_equal(settle(), "apply 3, apply 4");
+	uv_idle_stop(&node->hurry);
+	assert_string_equal(settle(), "apply 5, 5 gives 0");
+	assert_false(uv_is_active(hurry));
+}
+
 static void nothing_overtakes_a_snapshot(void **state)
 {
 	(void)state;
@@ -218,6 +243,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    apply_test(each_who_waits_hears_of_its_own_entry),
+	    apply_test(a_long_queue_is_applied_over_several_turns),
 	    apply_test(nothing_overtakes_a_snapshot),
 	    apply_test(entries_are_skipped_with_the_snapshot_that_they_follow),
 	    apply_test(a_snapshot_is_replaced_before_the_loop_hears_of_it),
