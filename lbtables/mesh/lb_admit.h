@@ -131,6 +131,15 @@ lb_inline void lb_admit_family(struct lb_env *env, LB_ENV_HOOK *hook, const stru
 		p6->translated = a->value & LB_FLOW_TRANSLATED;
 }
 
+/* Has lb_flow_seek found the ended flow of another IPv6 client with the same pseudo address? That client may still have a
+ * socket, which a lookup by this client's address does not show. */
+lb_inline bool lb_flow_may_hide_socket(struct lb_env *env, const struct lb_arrival *a, int seen)
+{
+	const struct lb_packet6 *p6 = lb_packet6(env);
+
+	return p6 && seen == LB_SEEK_STALE && a->proto == LB_PROTO_TCP && !a->spilled && p6->collides;
+}
+
 /* Finds a port that no live connection of the client has at a->task. 0: all are taken. */
 lb_cold int lb_choose_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arrival *a)
 {
@@ -141,6 +150,8 @@ lb_cold int lb_choose_port(struct lb_env *env, LB_ENV_HOOK *hook, struct lb_arri
 		const bool may_have_socket =
 		    a->proto == LB_PROTO_TCP && (seen == LB_SEEK_STALE || lb_flow_may_be_evicted(env, a->key));
 
+		if (lb_flow_may_hide_socket(env, a, seen))
+			continue;
 		/* After both FINs the task may still retransmit. TIME-WAIT holds no port: the task's
 		 * kernel sorts that out with the client (RFC 9293 section 3.6.1). */
 		if (seen < LB_SEEK_TAKEN &&

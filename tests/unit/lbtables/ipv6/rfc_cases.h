@@ -612,6 +612,29 @@ static void test_twins(void **state)
 		}
 }
 
+/* After both FINs the first twin's socket may still have data to repeat. */
+static void test_twin_leaves_a_closed_flow_alone(void **state)
+{
+	struct in6_addr twins[2] = {CLIENT6, IP6(0xc11e, 0x4321, 0)};
+	struct talk first = new_talk(NATIVE, PROTO_TCP), second;
+	struct packet p;
+
+	(void)state;
+	twins_search(mesh6_key, twins);
+	first.client = twins[0];
+	first.spec.tcp_flags = TCP_SYN;
+	second = first;
+	second.client = twins[1];
+	assert_request_passes(&first);
+	first.spec.tcp_flags = TCP_FIN | TCP_ACK;
+	assert_reply_passes(&first);
+	assert_request_passes(&first);
+	client_sends(&second, client_request(&second));
+	wire_take(TASK1, &p, NULL);
+	assert_int_not_equal(get16(packet_at(&p, 54)), first.spec.sport);
+	assert_reply_passes(&first);
+}
+
 #define RFC_CASES(test)                                                                                                       \
 	test(test_requests_and_replies), test(test_transit), test(test_congestion_marks), test(test_hop_limit),               \
 	    test(test_port_unreachable), test(test_entry_answers_too_big), test(test_task_is_told_too_big),                   \
@@ -619,5 +642,5 @@ static void test_twins(void **state)
 	    test(test_native_task_sends_an_error), test(test_ipv4_task_sends_errors), test(test_extension_headers),           \
 	    test(test_refused_extension_headers), test(test_fragments), test(test_first_fragment_without_its_header),         \
 	    test(test_udp_without_checksum), test(test_udp_checksum_that_computes_to_zero), test(test_mss), test(test_reset), \
-	    test(test_twins)
+	    test(test_twins), test(test_twin_leaves_a_closed_flow_alone)
 #endif
