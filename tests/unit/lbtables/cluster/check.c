@@ -120,11 +120,26 @@ void check_socket_reset(struct cluster *c, const struct task *t, const struct so
 		check_fail(c, FAULT_RESET, s->label, "the server was reset while its client lives");
 }
 
+/* Has s, a request socket of t, lost its flow, and has another connection taken the flow's key since? */
+static bool has_lost_its_key(const struct task *t, const struct socket *s)
+{
+	if (!s->forgotten || s->tcp.state != TCP_SYN_RECEIVED)
+		return false;
+	for (const struct socket *other = t->sockets; other < t->sockets + t->socket_count; other++)
+		if (other != s && share_address(other->dialed, s->dialed) && other->tuple.dport == s->tuple.dport)
+			return true;
+	return false;
+}
+
 void check_client_reset(struct cluster *c, const struct client *client, enum tcp_state before)
 {
+	const struct socket *s = before == TCP_OPEN ? client_socket(c, client) : NULL;
+
 	if (before == TCP_SYN_SENT)
 		check_fail(c, FAULT_NOT_OPENED, client->label, "a connect was reset");
-	else if (before == TCP_OPEN && client_socket(c, client))
+	else if (s && has_lost_its_key(task_find(c, client->task), s))
+		c->figures->limits[LIMIT_FORGOTTEN_RESET]++;
+	else if (s)
 		check_fail(c, FAULT_RESET, client->label, "the client was reset while its task lives");
 }
 
@@ -222,10 +237,28 @@ static enum fault waits_for(struct cluster *c, const struct client *client, bool
 	return tcp_has_unacked(&client->tcp) || tcp_has_unacked(&s->tcp) ? FAULT_STALLED : FAULTS;
 }
 
-/* Lets time pass until no connection waits. probed: by client, or NULL if clients only answer. */
+/* The request sockets that repeated SYNs have left on other tasks than the one which the client has chosen. */
+static uint32_t count_surplus_handshakes(const struct cluster *c, const struct client *client)
+{
+	uint32_t count = 0;
+
+	for (const struct task *t = c->tasks; client->tcp.state == TCP_OPEN && t < c->tasks + TASKS_MAX; t++)
+		for (const struct socket *s = t->sockets; s && s < t->sockets + t->socket_count; s++)
+			count += t->serial != client->task && s->label.serial == client->label.serial &&
+				 s->tcp.state == TCP_SYN_RECEIVED;
+	return count;
+}
+
+/*
+ * Lets time pass until no connection waits. probed: by client, or NULL if clients only answer.
+ *
+ * Each surplus request socket takes half of a connection's packets (lb_ask_socket). Patience covers one of them. With
+ * more, it begins when the others have timed out.
+ */
 static void await_connections(struct cluster *c, const bool *probed)
 {
 	const uint32_t patience = c->scenario->ack_flood ? FLOOD_PATIENCE_TICKS : PATIENCE_TICKS;
+	uint32_t since[CLIENTS] = {0};
 
 	for (uint32_t tick = 0, waiting = 1; waiting; tick++) {
 		wire_run(c);
@@ -236,7 +269,9 @@ static void await_connections(struct cluster *c, const bool *probed)
 
 			if (fault == FAULTS)
 				continue;
-			if (tick < patience) {
+			if (count_surplus_handshakes(c, client) > 1)
+				since[i] = tick;
+			if (tick - since[i] < patience) {
 				waiting++;
 				if (fault == FAULT_NOT_RESET && !tcp_has_unacked(&client->tcp))
 					client_talk(c, client);
