@@ -56,6 +56,7 @@ STEPS = [
     Step("races/announce", f"{RACES} --seconds 600 --rounds 200 announce"),
 
     Step("names", "FL_CHANGES=10000 FL_SECONDS=60 FL_CLIENTS=50 tests/e2e/overlay_change_test.py"),
+    Step("no-reply", "FL_LONG=1 FL_ALONE=1 tests/e2e/no_reply_test.py NoReplyTest"),
     Step("raft-faults", "tests/fault/raft_faults.py --seed $FL_SEED"),
     *(Step(f"cluster-faults/{count}", f"tests/fault/cluster_faults.py --managers {count} --seed $FL_SEED") for count in (3, 1)),
     Step("scale", "FL_ROUNDS=20 env -C tests/e2e python3 -m unittest scale_test.ScaleTest.test_many_rounds"),
