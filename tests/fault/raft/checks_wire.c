@@ -28,8 +28,9 @@ static void check_append_reply(struct member *m, const struct raft_message *mess
 	const struct member *leader = world_find(m->world, message->to);
 
 	/* In a newer term it may have cut them again, and does not vote in this one any more. */
-	if (m->disk.hard.term < message->term ||
-	    (m->disk.hard.term == message->term && journal_last(disk) < message->index))
+	if (m->disk.hard.term > message->term)
+		return;
+	if (m->disk.hard.term < message->term || journal_last(disk) < message->index)
 		world_fail(m->world, "persist-before-reply",
 			   "member %" PRIu64 " has entries up to %" PRIu64 " in term %" PRIu64
 			   ", its disk up to %" PRIu64 " in term %" PRIu64,
@@ -65,10 +66,9 @@ static void note_append(struct member *m, const struct raft_message *message)
 	if (!to || !member_is_leader(m) || message->term != m->status.term)
 		return;
 	flow = &m->flows[to->slot];
-	if (!flow->high)
+	/* A leader that goes back has given up what is on its way, and has not sent the entries in between. */
+	if (!flow->high || message->index + 1 < flow->low)
 		*flow = (struct member_flow){message->index + 1, message->index};
-	if (message->index + 1 < flow->low)
-		flow->low = message->index + 1;
 	if (message->index + message->entry_count > flow->high)
 		flow->high = message->index + message->entry_count;
 	if (journal_bytes(&m->log, message->index + 1, message->index + message->entry_count) >
