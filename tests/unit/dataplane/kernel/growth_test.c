@@ -13,7 +13,7 @@
 #include "dataplane/kernel/load/sizes.h"
 #include "lbtables/overlay/lb_overlay_types.h"
 
-enum { EXTRAS_MAX = 160, KILLED = 9 };
+enum { EXTRAS_MAX = 160, KILLED = 9, HELD_MAX = 64, CONNECTIONS_PER_LOOK = 500 };
 
 enum change { CROWD_TASKS, CROWD_SERVERS, ADD_SERVICES, ADD_RULES, ADD_TASKS, CHANGES };
 enum step { STEP_PIN, STEP_EXCHANGE, STEP_GRACE, STEP_FILTER, STEP_XDP, STEPS };
@@ -27,12 +27,12 @@ static struct model {
 	uint32_t fatal_count; /* the daemon dies when it has taken that step so often; 0: never */
 	bool mixed;           /* a filter has been replaced in this pause */
 	uint32_t kills, pauses;
-	uint32_t unfinished; /* handshakes of held SYNs */
 } *model;
 static bool watching; /* the node forwards, and this is no step inside a step */
 
-static bool holds;    /* this daemon has begun a pause */
-static uint32_t held; /* SYNs to servers that it owes */
+static bool holds;                        /* this daemon has begun a pause */
+static struct connection *held[HELD_MAX]; /* whose SYNs to servers it owes */
+static uint32_t held_count;
 
 static uint32_t below(uint32_t bound)
 {
@@ -66,21 +66,23 @@ static void knock_in_pause(uint64_t until_ms)
 		spec = from_client(c, TCP_SYN);
 		send_spec(OUTSIDE, &spec);
 		model->pauses++;
-		held += holds && port == SERVERS_PORT;
+		assert_true(held_count < HELD_MAX);
+		if (holds && port == SERVERS_PORT)
+			held[held_count++] = c;
 	}
 }
 
+/* The SYNs come out in their order. Their handshakes are finished, or they would expire in a long history. */
 static void take_held(void)
 {
-	struct packet p;
-
-	for (holds = false; held; held--) {
-		wire_take(OUTSIDE, &p, NULL);
-		assert_int_equal(*packet_at(&p, 47), TCP_SYN);
-		assert_int_equal(get16(packet_at(&p, 36)), TARGET);
-		traffic->requests++;
-		model->unfinished++;
+	for (uint32_t i = 0; i < held_count; i++)
+		take_request(held[i], TCP_SYN);
+	for (uint32_t i = 0; i < held_count; i++) {
+		reply(held[i], TCP_SYN | TCP_ACK);
+		request(held[i], TCP_ACK);
 	}
+	held_count = 0;
+	holds = false;
 }
 
 static void some_traffic(void)
@@ -104,7 +106,7 @@ static void some_traffic(void)
 static void check_all(void)
 {
 	const struct lb_director_tables *t = &dp->maps.tables.director;
-	uint32_t open = model->unfinished;
+	uint32_t open = 0;
 
 	for (struct connection *c = traffic->connections; c < traffic->connections + traffic->count; c++) {
 		talk(c, false);
@@ -202,6 +204,18 @@ static void apply_model(void)
 	apply();
 }
 
+static void no_grace(void *context)
+{
+	(void)context; /* no packet is under way */
+}
+
+/* As a daemon does each second. dataplane_xdp.work would also begin the growth. */
+static void follow_flows(void)
+{
+	dp->flow_room.looked_at = 0;
+	flow_room_follow(&dp->flow_room, &dp->maps, no_grace, NULL);
+}
+
 /* Fills three eighths of a flow table, if the model has room for that. */
 static void crowd(uint16_t port, enum fl_size group, uint32_t connections_per_entry)
 {
@@ -212,8 +226,11 @@ static void crowd(uint16_t port, enum fl_size group, uint32_t connections_per_en
 		have += traffic->connections[i].port == port && traffic->connections[i].backend;
 	if (wanted > CONNECTIONS_MAX / 2)
 		return;
-	for (; have < wanted; have++)
+	for (; have < wanted; have++) {
 		open_connection(port);
+		if (have % CONNECTIONS_PER_LOOK == 0)
+			follow_flows();
+	}
 	dp->growth.next_look_ms = 0;
 	assert_true(dataplane_xdp.work(dp));
 	assert_true(sizes_entries(&dp->growth.sizes, group) > entries);

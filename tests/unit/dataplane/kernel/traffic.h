@@ -70,12 +70,10 @@ static enum wire_end end_of(const struct connection *c)
 }
 
 /* The first request tells the model the backend. All others must come out alike. */
-static void request(struct connection *c, uint8_t flags)
+static void take_request(struct connection *c, uint8_t flags)
 {
-	const struct packet_spec spec = from_client(c, flags);
 	struct packet p;
 
-	send_spec(OUTSIDE, &spec);
 	wire_take(c->backend || c->port == SERVERS_PORT ? end_of(c) : wire_first_of(TASK1, TASK2), &p, NULL);
 	if (!c->backend)
 		*c = (struct connection){c->port, get16(packet_at(&p, 34)), get32(packet_at(&p, 26)), get32(packet_at(&p, 30)),
@@ -85,6 +83,14 @@ static void request(struct connection *c, uint8_t flags)
 	assert_int_equal(get32(packet_at(&p, 30)), c->backend);
 	assert_int_equal(get32(packet_at(&p, 34)), (uint32_t)c->source_port << 16 | TARGET);
 	traffic->requests++;
+}
+
+static void request(struct connection *c, uint8_t flags)
+{
+	const struct packet_spec spec = from_client(c, flags);
+
+	send_spec(OUTSIDE, &spec);
+	take_request(c, flags);
 }
 
 static void reply(const struct connection *c, uint8_t flags)
