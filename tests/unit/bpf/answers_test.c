@@ -2,6 +2,7 @@
 /* What a node says itself to frames on its wires, and what it counts. icmp.h, new_address.h,
  * made_up.h, skb.h. */
 #include <arpa/inet.h>
+#include <sched.h>
 
 #include "tests/unit/bpf/wire_node.h"
 
@@ -336,7 +337,7 @@ static double seconds(void)
 	return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
-/* RFC 1812 section 4.3.2.8: 1,000 a second, however many are asked for. */
+/* RFC 1812 section 4.3.2.8: 1,000 a second on each CPU, however many are asked for. */
 static void test_icmp_limit(void **state)
 {
 	struct packet_spec s = from_client(false);
@@ -344,11 +345,17 @@ static void test_icmp_limit(void **state)
 	const double start = seconds();
 	double most;
 	uint64_t sent;
+	cpu_set_t all, one;
 
 	(void)state;
+	CPU_ZERO(&one);
+	CPU_SET((size_t)sched_getcpu(), &one);
+	assert_int_equal(sched_getaffinity(0, sizeof(all), &all), 0);
+	assert_int_equal(sched_setaffinity(0, sizeof(one), &one), 0);
 	s.ttl = 1;
 	for (int i = 0; i < 5000; i++)
 		send_spec(OUTSIDE, &s);
+	assert_int_equal(sched_setaffinity(0, sizeof(all), &all), 0);
 	wire_forget();
 	sent = sent_by_uplink() - before;
 	most = 1000 * (2 + (seconds() - start));
