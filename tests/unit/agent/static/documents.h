@@ -55,8 +55,9 @@ static inline char *quoted(const char *text)
 	char *copy = strdup(text);
 
 	assert_non_null(copy);
-	for (char *at = copy; (at = strchr(at, '\''));)
-		*at = '"';
+	for (char *at = copy; *at; at++) /* AddressSanitizer's strchr would measure the whole rest at each call */
+		if (*at == '\'')
+			*at = '"';
 	return copy;
 }
 
