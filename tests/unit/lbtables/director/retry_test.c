@@ -219,10 +219,10 @@ static void bound_client_outlasts_the_failures_before_an_ejection(void **state)
 	(void)state;
 	service.balancing.affinity_s = 100;
 	service.balancing.affinity_prefix = 32;
-	for (uint16_t after = 1; after <= LB_RETRIES_MAX; after++) {
+	for (uint32_t after = 1; after <= LB_RETRIES_MAX; after++) {
 		uint32_t own;
 
-		service.balancing.eject_after = after;
+		service.balancing.eject_after = (uint16_t)after;
 		serve(BALANCING_MH, LB_FORWARD_FULLNAT, "11");
 		own = establish(client(after)).server - BED_SERVER(0);
 		bed_request(bed, client(after), TCP_RST);
