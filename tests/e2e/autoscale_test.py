@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """A service follows its load, as docker's client sets it up. Only down-after is shorter than its default; FL_LONG takes that too."""
 import json
+import math
 import os
 import threading
 import time
@@ -15,6 +16,7 @@ from lab.meshes import SERVICE, SETTLE_S, Cluster, found_cluster
 
 DOWN_AFTER = [] if os.environ.get("FL_LONG") else ["--label=fairlead.scale.down-after=5s"]
 FOLLOW_S = 120 if DOWN_AFTER else 500
+RATE_MAX = 10000  # requests a second
 STACK = """version: "3.8"
 services:
   web:
@@ -140,14 +142,28 @@ class CpuTest(Scaled, unittest.TestCase):
             self.errors.update(self.lab.client.flows(f"{self.manager.ip}:8000", self.rate, parallel=4, wait_ms=20000).errors)
             self.over.wait(began + 1 - time.monotonic())
 
-    def cores(self):
-        def used():
-            return time.monotonic(), sum(host.engine.get(f"/containers/{each['Id']}/stats?stream=0&one-shot=1")["cpu_stats"]["cpu_usage"]["total_usage"]
-                                         for host in self.lab.hosts for each in host.engine.get("/containers/json") if "/web." in each["Names"][0])
-        began, before = used()
-        time.sleep(10)
-        ended, after = used()
-        return (after - before) / 1e9 / (ended - began)
+    def cpu_ns(self):
+        """Of each running task."""
+        used = {}
+        for host in self.lab.hosts:
+            for each in host.engine.get("/containers/json"):
+                if "/web." not in each["Names"][0]:
+                    continue
+                status, stats = host.engine.ask("GET", f"/containers/{each['Id']}/stats?stream=0&one-shot=1")
+                if status == 200:  # else it has just been removed
+                    used[each["Id"]] = stats["cpu_stats"]["cpu_usage"]["total_usage"]
+        return used
+
+    def cores(self, seconds):
+        began, before = time.monotonic(), self.cpu_ns()
+        time.sleep(seconds)
+        ended, after = time.monotonic(), self.cpu_ns()
+        return sum(max(used - before.get(name, used), 0) for name, used in after.items()) / 1e9 / (ended - began)
+
+    def hold(self, cores):
+        """A request costs up to six times more CPU time on a busy machine, so the rate follows what the tasks use."""
+        factor = cores / max(self.cores(3), cores / 2)
+        self.rate = min(math.ceil(self.rate * factor), RATE_MAX)
 
     def test_load_goes_to_five_times_and_back(self):
         load_images(self.lab)
@@ -160,12 +176,11 @@ class CpuTest(Scaled, unittest.TestCase):
         client.start()
         self.addCleanup(client.join)
         self.addCleanup(self.over.set)
-        self.docker("service", "update", "-d", "--label-add=fairlead.scale=2-8", f"--label-add=fairlead.scale.target=cpu={1.2 * self.cores():.4f}",
+        usual = self.cores(10)
+        self.docker("service", "update", "-d", "--label-add=fairlead.scale=2-8", f"--label-add=fairlead.scale.target=cpu={1.2 * usual:.4f}",
                     *(word.replace("label", "label-add") for word in DOWN_AFTER), "web")
-        self.rate *= 5
-        self.wait_replicas(*range(4, 9), name="web")
-        self.rate //= 5
-        self.wait_replicas(2, name="web")
+        self.wait_replicas(*range(4, 9), name="web", meanwhile=lambda: self.hold(5 * usual))
+        self.wait_replicas(2, name="web", meanwhile=lambda: self.hold(usual))
         self.assertEqual(self.errors, {})
 
 
