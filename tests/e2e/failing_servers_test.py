@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-README.md's two examples, while real nginx is killed, restarted and silenced. With FL_LONG=1 there are 1,000 clients a second, their
-waits are held to the manual's bounds, and HAProxy is the control. tests/unit/lbtables/director/retry_test.c has the rare cases.
+README.md's two examples, while real nginx is killed, restarted and silenced. HAProxy is the control. With FL_ALONE=1 there are
+1,000 clients a second, and their waits are held to the manual's bounds. tests/unit/lbtables/director/retry_test.c has the rare cases.
 """
 import collections
 import contextlib
@@ -16,7 +16,7 @@ from arrivals import Arrivals
 from dpdk_test import needs_dpdk
 from failover import METRICS, Balancers
 from premises import WAIT_S, Premises
-from support import connect, wait_for
+from support import IS_ALONE, connect, wait_for
 from watchdog_test import frozen
 from lab import manual
 from lab.announced import announced
@@ -25,7 +25,7 @@ from lab.members import START_S, make_members
 from lab.servers import HTTP
 
 IS_LONG = bool(os.environ.get("FL_LONG"))
-RATE = 1000 if IS_LONG else 200
+RATE = 1000 if IS_ALONE else 200
 LONGEST_WAIT_S, NOTICE_S, TAKEOVER_S = 3.5, 0.2, 1.5
 PROBE_PORTS = 32
 HAPROXY_PORT = 8080
@@ -144,9 +144,9 @@ class Example(Premises):
         print(f"{self.id()}: {len(arrivals.all)} clients, {len(failed)} failed, {len(repeated)} repeated a SYN, the last "
               f"{max(after_s, default=0):.3f} s after a fault; the longest handshake took {slowest_s:.3f} s")
         self.assertEqual(collections.Counter(each.result for each in failed if not self.is_accepted_before_fault(each)), {})
-        if IS_LONG:
+        if IS_ALONE:
             self.assertLessEqual(slowest_s, longest_s)
-        if IS_LONG and refuses:
+        if IS_ALONE and refuses:
             self.assertLessEqual(max(after_s, default=0), NOTICE_S)
 
     def kill_and_restart(self, server, seconds):
@@ -275,7 +275,7 @@ class StaticTest(SeveralFailingServers, unittest.TestCase):
         began = time.monotonic()
         for _ in range(20):
             self.assertRaises(ConnectionRefusedError, connect, self.client, self.address, self.port)
-        if IS_LONG:
+        if IS_ALONE:
             self.assertLess(time.monotonic() - began, 1)
 
     def test_all_refuse_behind_a_router_that_draws_ports(self):

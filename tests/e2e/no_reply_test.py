@@ -12,7 +12,7 @@ import unittest
 from balancers import Cluster
 from failover import FRONT, SOURCE_PORTS
 from premises import WAIT_S
-from support import inside, make_socket, reasons, wait_for
+from support import IS_ALONE, inside, make_socket, reasons, wait_for
 from lab import releases
 from lab.servers import service
 from lab.tools import BUILD
@@ -23,7 +23,6 @@ CLIENTS = "10.200.0.0/24"
 RATE, BURST = 20000, 100
 IS_LONG = bool(os.environ.get("FL_LONG"))
 COUNT = 100000 if IS_LONG else 2000
-IS_ALONE = bool(os.environ.get("FL_ALONE"))  # beside other labs, the sender gets too little of the CPUs for RATE
 
 
 class NoReplyTest(Cluster, unittest.TestCase):

@@ -9,6 +9,7 @@ import errno
 import hashlib
 import itertools
 import json
+import os
 import pathlib
 import socket
 import struct
@@ -25,6 +26,8 @@ TIMEOUT_S = 20          # of a socket: much longer than any answer takes
 CHUNK = 1 << 18
 RESET_AT_CLOSE = (socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # its port is free at once
 TRIES_MAX = 200         # connections until one falls to a given task
+# A nightly step of its own sets this. Beside other labs, a test gets too little of the CPUs to hold a rate or a time.
+IS_ALONE = bool(os.environ.get("FL_ALONE"))
 
 # Each socket gets a port that no other had: a port that comes back through another node is aliased in
 # the task's eyes, and chance would decide what a test sees. The kernel's own choices lie above.
