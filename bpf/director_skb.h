@@ -266,13 +266,14 @@ lb_global int fl_skb_direct_answer(struct __sk_buff *skb, uint32_t action)
 static __always_inline int fl_drop_or_hold(struct __sk_buff *skb, uint32_t reason)
 {
 	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
-	const bool holds = reason == LB_REASON_FLOW_HELD && cutter && cutter->out && !skb->cb[FL_CB_HAIRPIN];
 
-	lb_env_count(&(struct lb_env){0}, reason == LB_REASON_FLOW_HELD && !holds ? LB_REASON_DROP_FLOW_RACE : reason);
-	if (!holds)
-		return TC_ACT_SHOT;
-	skb->mark = FL_HELD_MARK;
-	return (int)bpf_redirect(cutter->out, 0);
+	if (reason == LB_REASON_FLOW_HELD && cutter && cutter->out && !skb->cb[FL_CB_HAIRPIN]) {
+		lb_env_count(&(struct lb_env){0}, reason);
+		skb->mark = FL_HELD_MARK;
+		return (int)bpf_redirect(cutter->out, 0);
+	}
+	lb_env_count(&(struct lb_env){0}, reason == LB_REASON_FLOW_HELD ? LB_REASON_DROP_FLOW_RACE : reason);
+	return TC_ACT_SHOT;
 }
 
 /* After lb_direct_local_reply has said LB_DIRECT_TRACK. */
