@@ -487,6 +487,19 @@ class StaticTest(Faults, Example, unittest.TestCase):
             self.assert_stays_sound()
             self.assertEqual([found for found in findings(self.node, "fault", "warning") if found["check"] == "replies"], [])
 
+    def test_server_that_lost_its_address_while_the_daemon_was_down(self):
+        """The new daemon takes over the counters, and with them the handshakes from before the fault."""
+        keys = {"forward": "dr", "addresses": [self.family(VIP)], "ports": [{"published": HTTP}]}
+        with self.changed(backends=[{"address": self.family(self.one.ip)}], **keys):
+            self.addCleanup(self.one.reset)
+            self.prepare("dr", self.one)
+            self.wait_served(self.family(VIP), port=HTTP, within=WAIT_S)
+            mesh = json.loads(self.node.daemon.mesh_path.read_text())
+            self.node.kill_daemon(signal.SIGTERM)
+            self.one.reset()
+            self.node.start_daemon(mesh, timeout=START_S)
+            self.wait_standing(self.node, "replies", f"not at {self.family(VIP)} by dr")
+
     def test_tunnel_that_the_server_lacks(self):
         for forward in ("ipip", "gue"):
             keys = {"forward": forward, "addresses": [self.family(VIP)], "ports": [{"published": HTTP}]}

@@ -33,6 +33,7 @@ struct memory {
 	bool was_reached;               /* as the traffic, by a shot */
 	bool serves_clients;            /* although that shot is lost: its routes may cover only the real ones */
 	uint64_t completed, unanswered; /* its handshakes, at the last pass */
+	uint64_t stale;                 /* so many of the completed ones say nothing about this way */
 };
 
 struct way_watch {
@@ -96,6 +97,16 @@ static void note_failed_port(const struct pass *pass, const struct way *way, str
 			budget->failed_port = (uint8_t)(i + 1);
 }
 
+/* A nat server may route only its real clients back. Any other may have served them before its fault began. */
+static uint64_t stale_handshakes(const struct pass *pass, const struct way *way)
+{
+	struct lb_outcomes now;
+
+	if (way->entry.forward == LB_FORWARD_NAT || dp_view_server_outcomes(pass->node.view, way->id, &now))
+		return 0;
+	return now.completed;
+}
+
 /* It writes only to a memory in use, so that the others need no page. */
 static void add_way(struct pass *pass, uint32_t id)
 {
@@ -108,7 +119,7 @@ static void add_way(struct pass *pass, uint32_t id)
 		return;
 	}
 	if (memory->identity != identity_of(way))
-		*memory = (struct memory){.identity = identity_of(way)};
+		*memory = (struct memory){.identity = identity_of(way), .stale = stale_handshakes(pass, way)};
 	way->mss = memory->mss;
 	way->verdict = memory->verdict;
 	/* The address has moved, and taken the answers along. */
@@ -193,7 +204,7 @@ static void ask_clients(const struct pass *pass, const struct way *way, struct m
 	if (dp_view_server_outcomes(pass->node.view, way->id, &now))
 		return;
 	if (!memory->verdict.is_astray)
-		memory->serves_clients = now.completed && !memory->was_reached;
+		memory->serves_clients = now.completed > memory->stale && !memory->was_reached;
 	else if (now.unanswered > memory->unanswered)
 		memory->serves_clients = false;
 	else if (now.completed > memory->completed)
