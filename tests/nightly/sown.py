@@ -14,9 +14,9 @@ import tempfile
 import time
 
 from reached import Reached
-from run import ASAN, LONG
 from runner import builds, command
 from runner.report import OUTPUT_BYTES_MAX, indent
+from runner.units import ASAN, UNSANITIZED
 
 BUILD_S_MAX, TEST_S_MAX, TEST_S_MIN, TIMES_SLOWER, WITH_BUILDS = 3600, 90, 20, 10, 3
 LINES_BACK = 4
@@ -103,7 +103,7 @@ class Tree:
         files = {target["id"]: [os.path.relpath(name, self.build) for name in target["filename"]]
                  for target in builds.introspect(self.build, "targets")}
         for test in builds.introspect(self.build, "tests"):
-            if test["name"] in LONG:
+            if test["name"] in UNSANITIZED:
                 continue
             programs = [name for target in test["depends"] for name in files[target]]
             sources = self._sources(programs)
@@ -162,7 +162,7 @@ class Tree:
         limit_s = test.limit_s if test.passes is None else max(TEST_S_MIN, TIMES_SLOWER * test.seconds)
         # FL_SANITIZED would leave out cases that tests/all runs without the sanitizer. The first failure is enough.
         outcome = command.run([*ALONE, "env", "-u", "FL_SANITIZED", "-C", test.folder, *test.command], limit_s,
-                              {**ASAN, **test.env, "TMPDIR": "/tmp", "PYTHONDONTWRITEBYTECODE": "1", "CMOCKA_TEST_ABORT": "1"})
+                              {**ASAN.env, **test.env, "TMPDIR": "/tmp", "PYTHONDONTWRITEBYTECODE": "1", "CMOCKA_TEST_ABORT": "1"})
         if outcome.ok:
             test.passes, test.seconds = True, outcome.seconds
         return outcome
