@@ -106,6 +106,8 @@ class Engine:
             answer = connection.getresponse()
             data = answer.read()
             return answer.status, json.loads(data) if data else None
+        except http.client.IncompleteRead as error:
+            raise ConnectionError(f"{self.host.name}: {method} {path}: the answer has ended early") from error
         finally:
             connection.close()
 
