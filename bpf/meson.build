@@ -9,8 +9,9 @@ llvm_strip = find_program('llvm-strip-16', 'llvm-strip-19', 'llvm-strip-21', 'll
   'llvm-strip')
 skeleton_py = find_program('skeleton.py')
 multiarch = run_command(cc, '-print-multiarch', check: false).stdout().strip()
-bpf_args = ['-target', 'bpf', '-mcpu=v3', '-O2', '-g', '-Wall', '-Wextra', '-Werror',
+bpf_args = ['-target', 'bpf', '-mcpu=v3', '-std=gnu2x', '-O2', '-g', '-Wall', '-Wextra', '-Werror',
   '-Wno-unused-function', '-ffreestanding',
+  '-Wno-constant-logical-operand', # in C23, clang 16 takes a macro that is 0 or 1 for a mask
   '-fno-strict-aliasing', # as for the host: checksums read in 32 bits what was written in 16
   '-ftrivial-auto-var-init=zero', # clang may spill a variable that has no value yet, and the verifier refuses that
   # clang then finds no source text for the line info, of which the kernel would keep half a MiB.

@@ -8,8 +8,9 @@
  */
 #include "perf/packet_cases.h"
 
+constexpr uint32_t PACKET_SERVERS = 0xcb007101; /* 203.0.113.1 and on */
+
 enum {
-	PACKET_SERVERS = 0xcb007101, /* 203.0.113.1 and on */
 	PACKET_SERVER_COUNT = 100,
 	PACKET_FEW_SERVERS = 4,
 	PACKET_FORWARD_PORT = 8100, /* plus enum lb_forward */

@@ -10,7 +10,7 @@
 #include "control/base/durable.h"
 
 static const char FILE_NAME[] = "metrics.ledger";
-static const char MAGIC[8] = "fledger1";
+static const char MAGIC[] = {'f', 'l', 'e', 'd', 'g', 'e', 'r', '1'};
 static const uint64_t TOTALS = UINT64_MAX; /* in place of an entry */
 
 /* The file is MAGIC and then these, in this machine's byte order. */

@@ -24,7 +24,7 @@ enum {
 	RECORD_HEAD_SIZE = 1 + 4,
 	SUM_SIZE = 8,
 };
-static const char magic[8] = "FLSTORE1";
+static const char magic[] = {'F', 'L', 'S', 'T', 'O', 'R', 'E', '1'};
 static const uint64_t fnv_basis = 0xcbf29ce484222325, fnv_prime = 0x100000001b3;
 
 static uint64_t fnv_add(uint64_t sum, const uint8_t *bytes, size_t size)

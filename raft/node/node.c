@@ -287,10 +287,7 @@ static int open_transport(struct raft_node *node, const struct raft_node_options
 	    .pem = options->pem,
 	    .listen = options->listen,
 	    .advertised = options->advertised,
-	    .events = {.received = message_received,
-		       .unreachable = peer_unreachable,
-		       .said = transport_said,
-		       .context = node},
+	    .events = {.received = message_received, .lost = peer_unreachable, .said = transport_said, .context = node},
 	};
 	int err = transport_open(&transport, &node->transport, error);
 

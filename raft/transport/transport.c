@@ -158,7 +158,7 @@ static void peer_was_lost(void *owner, uint64_t id, const char *why)
 		slot->is_lost = true;
 		say(transport, "warning: Raft cannot reach node %s: %s", peer_address(slot->peer), why);
 	}
-	transport->events.unreachable(transport->events.context, id);
+	transport->events.lost(transport->events.context, id);
 }
 
 /* -- who dials in ------------------------------------------------------------------------------ */

@@ -25,7 +25,7 @@ struct transport_events {
 	void (*received)(void *context, struct raft_message *message);
 	/* What was sent to it may be lost. Comes also out of transport_flush; may not call the
 	 * transport. */
-	void (*unreachable)(void *context, uint64_t id);
+	void (*lost)(void *context, uint64_t id);
 	void (*said)(void *context, const char *line); /* for a log; NULL is fine */
 	void *context;
 };

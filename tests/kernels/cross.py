@@ -21,10 +21,11 @@ TRIPLET = "aarch64-linux-gnu"
 SOURCES, TESTS = "/packages/fairlead", "obj-tests"
 # Besides the Build-Depends of debian/control.
 BUILDER = ("build-essential", "crossbuild-essential-arm64", "libc6-dev:arm64", "libstdc++-12-dev:arm64", "ccache", "qemu-user",
-           "libcmocka-dev:arm64", "liburcu-dev:arm64")
+           "clang-19", "libcmocka-dev:arm64", "liburcu-dev:arm64")
 TOOLS = ("busybox-static", "dash", "iproute2", "ethtool", "bpftool", "util-linux")
-ENVIRONMENT = {"PATH": "/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8",
-               "DEBIAN_FRONTEND": "noninteractive", "CCACHE_NOHASHDIR": "1", "CCACHE_DIR": "/root/.cache/ccache"}
+# Debian's cross GCC is older than meson.build allows.
+ENVIRONMENT = {"CC": f"clang-19 --target={TRIPLET}", "PATH": "/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
+               "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive", "CCACHE_NOHASHDIR": "1", "CCACHE_DIR": "/root/.cache/ccache"}
 ENTER = 'mount --bind "$1" "$1" && mount -t proc proc "$1/proc" && mount --bind -o ro /sys "$1/sys" && exec chroot "$1" sh -ec "$2"'
 
 
@@ -86,7 +87,7 @@ class System(root.System):
         return next(path for path in paths if path.is_file() and not path.is_symlink())  # a link may lead to this machine's
 
     def flows(self, folder):
-        self._builder.run(f"{TRIPLET}-gcc -O2 -static -D_GNU_SOURCE -o {TESTS}/flows tests/lab/flows.c")
+        self._builder.run(f"$CC -O2 -static -D_GNU_SOURCE -o {TESTS}/flows tests/lab/flows.c")
         return self._builder.build / "flows"
 
     def data(self):

@@ -18,6 +18,7 @@ ALL = (FIRST, UNSEARCHING, UNCOPYING, LATEST)
 FOLDER = pathlib.Path(os.environ.get("FAIRLEAD_RELEASES", BUILD / "upgrade")).resolve()
 PROGRAMS = ("fairleadd", "fairlead", "fairlead-shim", "fairlead-init")
 CHEAP = ("-Doptimization=0", "-Ddebug=false", "-Ddpdk=disabled", "-Dwerror=false")  # the BPF programs are always optimized
+WHOLE_UNIONS = "-Dc_args=-fzero-init-padding-bits=unions"  # as the GCC of their day cleared them
 CLANGS = "clang-16,clang-17"  # the verifier refuses what a newer one makes of these commits
 
 
@@ -43,7 +44,7 @@ def build(commit, share=1):
             shutil.rmtree(source, ignore_errors=True)
             source.mkdir()
             _run("tar", "-x", "-C", source, input=_run("git", "-C", ROOT, "archive", commit))
-            _run("meson", "setup", folder, source, *CHEAP, f"-Dbpf_clang={CLANGS}")
+            _run("meson", "setup", folder, source, *CHEAP, WHOLE_UNIONS, f"-Dbpf_clang={CLANGS}")
         targets = json.loads((folder / "meson-info/intro-targets.json").read_text())
         wanted = [os.path.relpath(target["filename"][0], folder) for target in targets
                   if target["type"] == "executable" and target["name"] in PROGRAMS]

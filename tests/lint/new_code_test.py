@@ -14,6 +14,7 @@ import os
 import pathlib
 import re
 import subprocess
+import sys
 import tarfile
 import tempfile
 import unittest
@@ -21,6 +22,9 @@ import unittest
 import history
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+sys.path.insert(0, str(ROOT / "tests"))
+from runner import syntax  # noqa: E402
+
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 FIRST_RELEASE = "53aaa27"
 LINTED = "6d85f264"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
@@ -39,9 +43,10 @@ def check(linter, files):
 
 
 def tidy(build, files):
-    with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+    with tempfile.TemporaryDirectory() as folder, concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
+        pathlib.Path(folder, "compile_commands.json").write_text(json.dumps(syntax.compile_commands(build)))
         batches = [files[i:i + BATCH] for i in range(0, len(files), BATCH)]
-        return "".join(pool.map(lambda batch: run("clang-tidy-19", "-p", build, "--quiet", *batch), batches))
+        return "".join(pool.map(lambda batch: run("clang-tidy-19", "-p", folder, "--quiet", *batch), batches))
 
 
 def interpreter(path):

@@ -16,7 +16,7 @@ from .report import Result
 ROOT = pathlib.Path(command.ROOT)
 SOURCES = ROOT / "tests/fuzz"
 SECONDS = int(os.environ.get("FL_FUZZ_SECONDS", 5))
-FLAGS = ["-g", "-O1", "-std=gnu11", "-D_GNU_SOURCE", "-DLB_NO_FORCED_INLINE", '-DFL_VERSION="fuzz"', "-fno-strict-aliasing",
+FLAGS = ["-g", "-O1", "-std=gnu23", "-D_GNU_SOURCE", "-DLB_NO_FORCED_INLINE", '-DFL_VERSION="fuzz"', "-fno-strict-aliasing",
          "-fno-sanitize-recover=all"]
 SANITIZERS = "address,undefined"
 # Code that is pure, or that needs only the calls of OFFLINE, into an archive: the linker takes what a target needs of it.
@@ -52,7 +52,7 @@ MEMORY_MIB_MAX = 2048
 
 def find_compiler():
     """A clang that has libFuzzer's runtime, or None."""
-    for name in ("clang-19", "clang-16", "clang", "clang-14"):
+    for name in ("clang-19", "clang"):
         path = shutil.which(name)
         if path and _links(path):
             return path

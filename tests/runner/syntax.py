@@ -11,8 +11,15 @@ import shutil
 from . import builds
 from .report import Result
 
-CLANG = next(filter(shutil.which, ("clang-16", "clang-19", "clang")), None)
+CLANG = next(filter(shutil.which, ("clang-19", "clang")), None)
 OUTPUTS = ("-MQ", "-MF", "-o")  # each with its argument
+GCC_ONLY = "-fzero-init-padding-bits=unions"
+
+
+def compile_commands(build):
+    """The entries of a build's database, as clang's tools accept them."""
+    entries = json.loads((build / "compile_commands.json").read_text())
+    return [entry | {"command": entry["command"].replace(f" {GCC_ONLY}", "")} for entry in entries]
 
 
 def arguments(command):
@@ -26,7 +33,7 @@ def rules(build, compiler):
     yield f"rule check\n  command = (cd {shlex.quote(str(build))} && {compiler} -fsyntax-only $arguments) && touch $out\n"
     yield "  description = $out\n"
     seen = set()
-    for entry in json.loads((build / "compile_commands.json").read_text()):
+    for entry in compile_commands(build):
         words = arguments(entry["command"])
         variant = tuple(word for word in words if not word.startswith("-I"))
         if variant not in seen:

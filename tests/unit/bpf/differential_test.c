@@ -660,7 +660,7 @@ static void test_rate(void **state)
 }
 
 /* The first two are of sockets, and no packet's; the third has a test above, and IPsec its own. Overlay networks: overlay_test.c. */
-static bool unreachable(uint32_t reason)
+static bool is_out_of_reach(uint32_t reason)
 {
 	if (reason >= LB_REASON_OVERLAY_LOCAL && reason <= LB_REASON_VIP_REFUSED)
 		return true;
@@ -686,7 +686,7 @@ static void test_coverage(void **state)
 		print_message("%-22s %10" PRIu64 " %10" PRIu64 " %10" PRIu64 "%s\n",
 			      pair_reason_name[i], p->seen[0][i], p->seen[1][i], p->seen[2][i],
 			      sum ? "" : " never");
-		if (!sum && !unreachable(i))
+		if (!sum && !is_out_of_reach(i))
 			missing++;
 	}
 	print_message("flow_evicted %" PRIu64 ", flow_aliased %" PRIu64 ", %" PRIu64 " runs\n",

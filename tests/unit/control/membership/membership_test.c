@@ -511,7 +511,7 @@ static void claim_to_lead(const struct host *host)
 	    .loop = &loop,
 	    .pem = {c->trust, c->certificate, c->file.key},
 	    .listen = "127.0.0.1:0",
-	    .events = {.received = drop_message, .unreachable = ignore_loss},
+	    .events = {.received = drop_message, .lost = ignore_loss},
 	};
 	struct raft_node *founder = manager_raft(FOUNDER->manager);
 	const uint64_t received = raft_node_counters(founder)->received;

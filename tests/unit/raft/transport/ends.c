@@ -24,7 +24,7 @@ static void received(void *context, struct raft_message *message)
 	*message = (struct raft_message){0};
 }
 
-static void unreachable(void *context, uint64_t id)
+static void lost(void *context, uint64_t id)
 {
 	struct end *end = context;
 
@@ -49,10 +49,7 @@ struct transport_options options_of(struct end *end, const char *ca)
 	    .loop = &loop,
 	    .pem = {ca, end->pair.certificate, end->pair.key},
 	    .listen = "127.0.0.1:0",
-	    .events = {.received = received,
-		       .unreachable = unreachable,
-		       .said = said,
-		       .context = end},
+	    .events = {.received = received, .lost = lost, .said = said, .context = end},
 	};
 }
 
