@@ -9,8 +9,22 @@
  *                        open checksum)               is too long again
  *
  * The first part goes first: the others find their way by what is noted of it.
+ *
+ * A task's reply that is too long for its translation to IPv6 comes from the task's veth, and its parts return there.
  */
 #include "bpf/reorder.h"
+#include "lbtables/frontend/lb_index.h"
+#include "lbtables/packet/lb_translate.h"
+
+/* On flcut1. mark: with the MTU. Inlined, it would share a load with its caller, and the verifier refuses that for a context. */
+lb_global int fl_cut_in_two(struct __sk_buff *skb, uint32_t mark)
+{
+	skb->mark = mark;
+	if (bpf_clone_redirect(skb, skb->ifindex, BPF_F_INGRESS))
+		return TC_ACT_SHOT;
+	skb->mark = mark | FL_CUT_REST;
+	return (int)bpf_redirect(skb->ifindex, BPF_F_INGRESS);
+}
 
 /* To flcut0; there, twice to itself. Without it the kernel says that nobody listens. */
 lb_global int fl_cut(struct __sk_buff *skb, uint32_t mtu)
@@ -25,11 +39,7 @@ lb_global int fl_cut(struct __sk_buff *skb, uint32_t mtu)
 		skb->mark = 0;
 		return (int)bpf_redirect(cutter->out, 0);
 	}
-	skb->mark = mark;
-	if (bpf_clone_redirect(skb, skb->ifindex, BPF_F_INGRESS))
-		return TC_ACT_SHOT;
-	skb->mark = mark | FL_CUT_REST;
-	return (int)bpf_redirect(skb->ifindex, BPF_F_INGRESS);
+	return fl_cut_in_two(skb, mark);
 }
 
 /* Makes the frame the part that its mark says. 0, or what is not as it was. */
@@ -81,5 +91,22 @@ lb_global int fl_take_part(struct __sk_buff *skb)
 	lb_store16(ip + 10, lb_csum_apply(lb_load16(ip + 10), lb_diff16(was[0], now[0]) +
 								  lb_diff16(was[1], now[1])));
 	return 0;
+}
+
+/* On flcut1, for a frame with FL_CUT_REPLY. The task's hook has checked its source address. */
+lb_global int fl_cut_reply(struct __sk_buff *skb)
+{
+	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	struct lb_env env = {0};
+	const struct lb_task *task;
+	uint32_t source_be, id;
+
+	if (!config || fl_take_part(skb) || bpf_skb_load_bytes(skb, LB_AT_IP + LB_IP_SADDR, &source_be, sizeof(source_be)))
+		return TC_ACT_SHOT;
+	if (skb->len > LB_ETH_LEN + LB_FRAGMENT4_MAX)
+		return fl_cut_in_two(skb, FL_CUT | FL_CUT_REPLY | LB_FRAGMENT4_MAX);
+	id = lb_index_find(&env, config, source_be, LB_INDEX_TASK_ADDR);
+	task = id ? lb_env_task(&env, id) : NULL;
+	return task ? (int)bpf_redirect(task->ifindex, BPF_F_INGRESS) : TC_ACT_SHOT;
 }
 #endif

@@ -8,7 +8,8 @@ enum {
 	FL_CUT = 0x666c0000, /* in skb->mark, with the MTU; nobody else marks what is on flcut1 */
 	FL_CUT_REST = 0x00010000,
 	FL_CUT_HAIRPIN = 0x00020000, /* the node's own datagram (hairpin.h); MTU 0 while it is whole */
-	FL_CUT_MASK = 0xfffc0000,
+	FL_CUT_REPLY = 0x00100000,   /* a task's datagram for an IPv6 client; MTU 0 while it is whole */
+	FL_CUT_MASK = 0xffec0000,
 	FL_CB_HAIRPIN = 4,  /* in skb->cb: that bit, once the mark is cleared */
 	FL_ROOM_MAX = 4088, /* bpf_skb_adjust_room takes less than 4096 away; in units of 8 */
 };

@@ -31,6 +31,16 @@ static __always_inline bool fl_reply_to_ipv6(struct __sk_buff *skb)
 	return lb_to_ipv6(&env, skb) && fl_skb_put_front(skb);
 }
 
+static __always_inline int fl_reply_to_cutter(struct __sk_buff *skb)
+{
+	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
+
+	if (!cutter || !cutter->out)
+		return TC_ACT_SHOT;
+	skb->mark = FL_CUT | FL_CUT_REPLY;
+	return (int)bpf_redirect(cutter->out, 0);
+}
+
 lb_global int fl_reply6_send(struct __sk_buff *skb)
 {
 	const struct lb_verdict *v = FL_CPU(verdict);
@@ -63,7 +73,7 @@ lb_global int fl_reply6_send(struct __sk_buff *skb)
 	case LB_DROP:
 		return TC_ACT_SHOT;
 	default:
-		return TC_ACT_UNSPEC;
+		return v->reason == LB_REASON_ENTRY_CUT ? fl_reply_to_cutter(skb) : TC_ACT_UNSPEC;
 	}
 }
 

@@ -11,6 +11,7 @@
 #include "lbtables/mesh/lb_listener.h"
 #include "lbtables/mesh/lb_load.h"
 #include "lbtables/mesh/lb_ring.h"
+#include "lbtables/mesh/lb_uplink.h"
 #include "lbtables/packet/lb_arp.h"
 #include "lbtables/packet/lb_rewrite.h"
 #include "lbtables/packet/lb_rewrite6.h"
@@ -116,6 +117,24 @@ lb_inline bool lb_reply_is_too_long(struct lb_env *env, const struct lb_config *
 	return lb_is_too_long(LB_ENV_SEGMENT(env), frame, p, mtu, v);
 }
 
+/*
+ * Must a datagram be fragmented before it is translated (RFC 7915 section 4)? No IPv6 router will do that, and a sender without DF
+ * may heed no error: DNS servers ignore them, and some kernels ignore an MTU below 1,280.
+ */
+lb_inline bool lb_reply_needs_cut(struct lb_env *env, const struct lb_ip *p, struct lb_verdict *v)
+{
+	const bool is_fragment = p->fragment_first || p->fragment_later;
+
+	(void)env;
+	if (!LB_ENV_IPV6(env) || p->proto != LB_PROTO_UDP || p->icmp || !lb_may_cut(LB_ENV_SEGMENT(env), p))
+		return false;
+	if (p->total <= (is_fragment ? LB_FRAGMENT4_MAX : LB_FRAGMENT4_MAX + LB_FRAGMENT6_LEN))
+		return false;
+	v->reason = LB_REASON_ENTRY_CUT;
+	v->icmp_mtu = LB_FRAGMENT4_MAX;
+	return true;
+}
+
 lb_inline struct lb_fragment_key lb_reply_fragment_key(struct lb_env *env, const struct lb_ip *p)
 {
 	(void)env;
@@ -197,6 +216,8 @@ lb_inline void lb_reply_fragment(struct lb_env *env, const struct lb_frame *fram
 		return;
 	via = lb_env_via(env, fragment.via);
 	if (!via)
+		return;
+	if (lb_reply_needs_cut(env, p, v))
 		return;
 	port = lb_port_read(env, lb_port_index(fragment.port_be, p->proto == LB_PROTO_UDP), via->addr_be);
 	if (lb_reply_is_too_long(env, config, frame, p, via, port.flags & LB_PORT_DSR, v))
@@ -308,7 +329,7 @@ lb_inline void lb_reply_packet(struct lb_env *env, const struct lb_config *confi
 		lb_refuse(v, LB_REASON_DROP_TTL);
 		return;
 	}
-	if (lb_reply_is_too_long(env, config, frame, p, via, port.flags & LB_PORT_DSR, v))
+	if (!lb_reply_needs_cut(env, p, v) && lb_reply_is_too_long(env, config, frame, p, via, port.flags & LB_PORT_DSR, v))
 		return;
 	state = lb_flow_state(value);
 	to.addr_be = via->addr_be;
@@ -331,6 +352,8 @@ lb_inline void lb_reply_packet(struct lb_env *env, const struct lb_config *confi
 
 		lb_env_fragment_put(env, &fragment_key, &fragment);
 	}
+	if (LB_ENV_IPV6(env) && v->reason == LB_REASON_ENTRY_CUT) /* only now, because a short later fragment overtakes the parts */
+		return;
 	if (!lb_reply_rewrite(env, frame, p, &to, v))
 		return;
 	lb_env_count_task(env, task_id, p->total, true, false);

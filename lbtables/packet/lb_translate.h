@@ -20,6 +20,9 @@ lb_inline void lb_write_ip4(uint8_t *ip, uint8_t tos, uint32_t total, uint16_t i
 	lb_store16(ip + LB_IP_CHECK, (uint16_t)~lb_fold(lb_syn_sum(ip, LB_IP_MIN / 4)));
 }
 
+/* The longest IPv4 fragment that passes any path as an IPv6 one. */
+enum { LB_FRAGMENT4_MAX = LB_MTU6_MIN - LB_IP6_GROWTH - LB_FRAGMENT6_LEN };
+
 /* How much longer a packet of this protocol may be as IPv6. UDP may get a fragment header. */
 lb_inline uint32_t lb_translation_growth(uint32_t proto)
 {

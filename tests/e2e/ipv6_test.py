@@ -9,6 +9,7 @@ IPv6 clients at published ports, in static mode.
 """
 import contextlib
 import ipaddress
+import random
 import socket
 import unittest
 
@@ -22,6 +23,7 @@ BOTH = ["ipv4", "ipv6"]
 NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY, NAMES6, NAMES4, STICKY, GUARDED6, GUARDED4 = range(8001, 8013)
 PSEUDO = ipaddress.ip_network("240.0.0.0/6")
 TCP_REPAIR = 19
+IP_MTU_DISCOVER, IP_PMTUDISC_OMIT = 10, 5
 VIP = twin("192.0.2.10")
 
 
@@ -144,6 +146,22 @@ class Ipv6Test(unittest.TestCase):
                     asking.connect((host.ip6, port))
                     payload = "".join(f"{i:05}" for i in range(1000))
                     self.assertEqual(echo_of_long(asking, payload), payload)
+
+    def test_datagrams_without_df_are_fragmented_for_any_path(self):
+        """As a DNS server sends them, which heeds no error. None is repeated."""
+        self.narrow()
+        with make_socket(self.web4, socket.SOCK_DGRAM, 53) as server:
+            server.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT)
+            for host in self.lab.hosts:
+                with make_socket(self.client, socket.SOCK_DGRAM, address="::") as asking:
+                    asking.sendto(b"?", (host.ip6, NAMES4))
+                    client = server.recvfrom(1)[1]
+                    for size in (1232, 1233, 1252, 1400, 1500, 2456, 5000, 20000):
+                        with self.subTest(host=host.name, size=size):
+                            payload = random.Random(size).randbytes(size)
+                            server.sendto(payload, client)
+                            self.assertEqual(asking.recv(65535), payload)
+        self.assertEqual(checksum_errors(self.lab), {})
 
     def test_dig_gets_a_fragmented_answer(self):
         self.narrow()
