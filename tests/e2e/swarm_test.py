@@ -175,6 +175,15 @@ class RefusalTest(Swarm):
         self.assertRegex(output, says if isinstance(says, re.Pattern) else re.escape(says))
         self.assertEqual([self.manager.engine.get(path) for path in ("/services", "/networks", "/secrets")], before)
 
+    def test_the_leaders_own_writes_refuse_no_update(self):
+        """After each update it writes that update's state, while the next one is on its way."""
+        self.docker("service", "create", "-d", "--name=web", "--constraint=node.hostname==nowhere", "nginx")
+        for number in range(100):
+            service = self.manager.engine.get("/services/web")
+            service["Spec"]["TaskTemplate"]["ForceUpdate"] = number + 1
+            answer = self.manager.engine.ask("POST", f"/services/web/update?version={service['Version']['Index']}", service["Spec"])
+            self.assertEqual(answer[0], 200, answer)
+
     def test_command_line(self):
         self.docker("service", "create", "--name=web", "-p", "8000:80", "nginx")
         for words, says in (

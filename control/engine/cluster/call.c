@@ -146,7 +146,10 @@ static void say_outcome(struct call *call, enum store_outcome outcome)
 		call->answer.body = NULL;
 		break;
 	case STORE_OUT_OF_SEQUENCE:
-		api_reply_out_of_sequence(call->request);
+		if (call->answer.again)
+			call_read(call->engine, call->request, call->answer.again);
+		else
+			api_reply_out_of_sequence(call->request);
 		break;
 	case STORE_NOT_FOUND:
 		api_reply_not_found(call->request, store_table_name(call->table), call->name);

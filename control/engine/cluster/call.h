@@ -20,7 +20,8 @@ void call_glance(struct engine *engine, struct api_request *request, call_step *
 /* What is said when a change has been applied; body NULL: nothing but the status. */
 struct call_answer {
 	unsigned status;
-	json_t *body; /* taken */
+	json_t *body;     /* taken */
+	call_step *again; /* runs on a newer view if the change is out of sequence; NULL: the client is told so */
 };
 /* name: the object's, for "already exists". */
 void call_create(struct engine *engine, struct api_request *request, const ProtobufCMessage *object,

@@ -134,7 +134,7 @@ static void create_in_cluster(struct engine *engine, struct api_request *request
 	network.spec = &draft.spec;
 	network.ipv6_subnet = *subnet6 ? subnet6 : NULL;
 	network.has_encrypted = network.encrypted = network_asks_for_encryption(&draft.spec);
-	call_create(engine, request, &network.base, wanted->name, (struct call_answer){201, body});
+	call_create(engine, request, &network.base, wanted->name, (struct call_answer){.status = 201, .body = body});
 }
 
 /* The network's key in a Compose file, which Compose sends as a label; NULL: another client asks. */

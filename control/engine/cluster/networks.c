@@ -232,8 +232,7 @@ static void remove_network(struct engine *engine, struct api_request *request,
 			      "ingress network cannot be removed because service %s depends on it",
 			      needs->id);
 	else
-		call_delete(engine, request, STORE_NETWORK, network->id,
-			    (struct call_answer){204, NULL});
+		call_delete(engine, request, STORE_NETWORK, network->id, (struct call_answer){.status = 204, .body = NULL});
 }
 
 static void remove_one(struct engine *engine, struct api_request *request,
@@ -296,9 +295,8 @@ static void prune_fitting(struct engine *engine, struct api_request *request,
 		json_decref(names);
 		call_fail(request, rc);
 	} else if (json_array_size(names)) {
-		call_propose(
-		    engine, request, transaction,
-		    (struct call_answer){200, json_pack("{s:o}", "NetworksDeleted", names)});
+		call_propose(engine, request, transaction,
+			     (struct call_answer){.status = 200, .body = json_pack("{s:o}", "NetworksDeleted", names)});
 	} else {
 		json_decref(names);
 		api_reply_json(request, 200, json_pack("{s:n}", "NetworksDeleted"));

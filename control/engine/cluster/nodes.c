@@ -122,7 +122,7 @@ void nodes_update(struct engine *engine, struct api_request *request, const stru
 
 		changed.spec = spec;
 		changed.version = version;
-		call_update(engine, request, &changed.base, (struct call_answer){200, NULL});
+		call_update(engine, request, &changed.base, (struct call_answer){.status = 200, .body = NULL});
 	}
 	fl__node_spec__free_unpacked(spec, NULL);
 }
@@ -145,5 +145,5 @@ void nodes_remove(struct engine *engine, struct api_request *request, const stru
 		api_reply_rpc(request, API_RPC_FAILED_PRECONDITION,
 			      "node %s is not down and can't be removed", node->id);
 	else
-		call_delete(engine, request, STORE_NODE, node->id, (struct call_answer){200, NULL});
+		call_delete(engine, request, STORE_NODE, node->id, (struct call_answer){.status = 200, .body = NULL});
 }

@@ -163,8 +163,7 @@ static void create(struct engine *engine, struct api_request *request, const str
 		protobuf_c_message_init(kind->object, &object);
 		object.id = id;
 		object.spec = spec;
-		call_create(engine, request, &object.base, spec->name,
-			    (struct call_answer){201, body});
+		call_create(engine, request, &object.base, spec->name, (struct call_answer){.status = 201, .body = body});
 	}
 	protobuf_c_message_free_unpacked(&spec->base, NULL);
 }
@@ -203,7 +202,7 @@ static void update(struct engine *engine, struct api_request *request,
 		spec.common.labels = wanted->labels;
 		changed.spec = &spec.common;
 		changed.version = version;
-		call_update(engine, request, &changed.base, (struct call_answer){200, NULL});
+		call_update(engine, request, &changed.base, (struct call_answer){.status = 200, .body = NULL});
 	}
 	protobuf_c_message_free_unpacked(&wanted->base, NULL);
 }
@@ -231,8 +230,7 @@ static void remove_one(struct engine *engine, struct api_request *request,
 			      "%s '%s' is in use by the following service%s: %s", kind->name,
 			      object->spec->name, count > 1 ? "s" : "", names);
 	else
-		call_delete(engine, request, kind->table, object->id,
-			    (struct call_answer){204, NULL});
+		call_delete(engine, request, kind->table, object->id, (struct call_answer){.status = 204, .body = NULL});
 }
 
 void secrets_list(struct engine *engine, struct api_request *request, const struct store_view *view)

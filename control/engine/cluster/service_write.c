@@ -246,8 +246,9 @@ void services_create(struct engine *engine, struct api_request *request,
 		job.has_job_iteration = job.has_last_execution = true;
 		job.last_execution = clock_wall_ns();
 		service.job_status = is_job(spec) ? &job : NULL;
-		call_create(engine, request, &service.base, spec->name,
-			    (struct call_answer){201, with_warnings(body, view, NULL, service.spec, service.spec)});
+		call_create(
+		    engine, request, &service.base, spec->name,
+		    (struct call_answer){.status = 201, .body = with_warnings(body, view, NULL, service.spec, service.spec)});
 	}
 	fl__service_spec__free_unpacked(spec, NULL);
 }
@@ -289,6 +290,15 @@ static int count_run(const Fl__Service *service, Fl__Service *changed, Fl__JobSt
 	return 0;
 }
 
+/*
+ * The leader also writes a service, for its endpoint and the state of its update. That ends just when `docker service update`
+ * does, so it would often refuse the next command. Only a change of the spec is a conflict.
+ */
+static bool has_current_spec(const Fl__Service *service, uint64_t version)
+{
+	return service->has_spec_version && service->spec_version <= version && version <= service->version;
+}
+
 static void propose_update(struct engine *engine, struct api_request *request, const struct store_view *view,
 			   const Fl__Service *service, Fl__Service copy)
 {
@@ -297,6 +307,7 @@ static void propose_update(struct engine *engine, struct api_request *request, c
 	const int rc = count_run(service, changed, &job);
 	const Fl__ServiceSpec *asked = changed->spec;
 	AUTO_FREE char *overrides = NULL;
+	struct call_answer answer = {.status = 200};
 	struct scaled_spec scaled;
 
 	changed->spec = scale_keep_replicas(service->spec, changed->spec, &scaled);
@@ -308,12 +319,16 @@ static void propose_update(struct engine *engine, struct api_request *request, c
 	changed->previous_spec = service->spec;
 	changed->has_previous_spec_version = service->has_spec_version;
 	changed->previous_spec_version = service->spec_version;
-	if (rc)
+	if (rc) {
 		call_fail(request, rc);
-	else
-		call_update(engine, request, &changed->base,
-			    (struct call_answer){
-				200, with_warnings(json_pack("{s:n}", "Warnings"), view, service->id, changed->spec, asked)});
+		return;
+	}
+	if (has_current_spec(service, changed->version)) {
+		changed->version = service->version;
+		answer.again = services_update;
+	}
+	answer.body = with_warnings(json_pack("{s:n}", "Warnings"), view, service->id, changed->spec, asked);
+	call_update(engine, request, &changed->base, answer);
 }
 
 static void roll_back(struct engine *engine, struct api_request *request, const struct store_view *view,

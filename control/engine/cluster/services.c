@@ -67,6 +67,5 @@ void services_remove(struct engine *engine, struct api_request *request,
 	const Fl__Service *service = lookup_object(request, view, STORE_SERVICE);
 
 	if (service)
-		call_delete(engine, request, STORE_SERVICE, service->id,
-			    (struct call_answer){200, NULL});
+		call_delete(engine, request, STORE_SERVICE, service->id, (struct call_answer){.status = 200, .body = NULL});
 }

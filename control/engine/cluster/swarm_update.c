@@ -131,7 +131,7 @@ static void apply(struct engine *engine, struct api_request *request, const Fl__
 		founding_write_lock(locked ? &key : NULL, &lock, &changed);
 		if (spec->ca_config)
 			lock.spec.ca_config = &config;
-		call_update(engine, request, &changed.base, (struct call_answer){200, NULL});
+		call_update(engine, request, &changed.base, (struct call_answer){.status = 200, .body = NULL});
 	}
 	cluster_ca_clear(&ca);
 }

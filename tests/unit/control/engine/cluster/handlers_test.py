@@ -209,6 +209,23 @@ class ServicesTest(HandlersTest):
         self.refuse("POST", f"{target}{version}", spec(Mode={"Global": {}}), 501,
                     "rpc error: code = Unimplemented desc = service mode change is not allowed")
 
+    def test_only_a_changed_spec_puts_an_update_out_of_sequence(self):
+        self.init()
+        self.create(replicas=1)
+
+        def update(version, image):
+            return self.api.ask("POST", f"/services/web/update?version={version}", spec(image=image, UpdateConfig={"Monitor": 10 ** 9}))[0]
+
+        def version():
+            return self.api.get("/services/web")["Version"]["Index"]
+        self.assertEqual(update(version(), "nginx:earlier"), 200)
+        read = version()
+        eventually(lambda: version() > read, "the leader has written the state of the update")
+        self.assertEqual(update(read, "nginx:first"), 200)
+        self.assertEqual(update(read, "nginx:second"), 500)
+        self.assertEqual(update(version() + 1000, "nginx:second"), 500)
+        self.assertEqual(self.api.get("/services/web")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"], "nginx:first")
+
     def test_registry_credentials_are_kept_and_never_shown(self):
         self.init()
         status, answer = self.api.ask("POST", "/services/create", spec(), {"X-Registry-Auth": "c2VjcmV0"})
