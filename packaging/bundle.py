@@ -8,6 +8,7 @@ import io
 import json
 import os
 import pathlib
+import platform
 import re
 import subprocess
 import tarfile
@@ -23,6 +24,7 @@ UNITS = "lib/systemd/system"
 DATA = ("libexec/fairlead", "share/fairlead", "share/doc/fairlead", "share/man", "share/bash-completion")
 # ldd does not see these: Fairlead loads the first two by dlopen, and glibc the others.
 LOADED_LATER = ("libcurl.so.4", "libmd.so.0", "libgcc_s.so.1", "libnss_compat.so.2")
+MULTIARCH = f"{platform.machine()}-linux-gnu"
 GZIP_LEVEL = 6
 
 
@@ -36,6 +38,7 @@ class Entry:
 
 
 Tree = dict[str, Entry]
+Libraries = dict[str, pathlib.Path]  # the files, by the names that the loader looks for
 FOLDER = Entry(mode=0o755, kind=tarfile.DIRTYPE)
 
 
@@ -73,12 +76,25 @@ def linked_by(files: list[pathlib.Path]) -> set[pathlib.Path]:
     return set(map(pathlib.Path, re.findall(r"(/\S+) \(0x", said)))
 
 
-def libraries_of(programs: list[pathlib.Path]) -> set[pathlib.Path]:
+def packaged_libraries() -> list[pathlib.Path]:
+    """Debian's, without their links."""
+    said = subprocess.check_output(["dpkg-query", "--search", f"*/lib/{MULTIARCH}/lib*.so.*"], text=True)
+    paths = map(pathlib.Path, re.findall(rf": ((?:/usr)?/lib/{MULTIARCH}/[^/\s]+)$", said, re.MULTILINE))
+    return [path for path in paths if not path.is_symlink()]
+
+
+def libraries_of(programs: list[pathlib.Path]) -> Libraries:
     """With the loader."""
-    linked = linked_by(programs)
-    folder = next(path.parent for path in linked if path.name == "libc.so.6")
-    later = [folder / name for name in LOADED_LATER]
-    return linked | set(later) | linked_by(later)
+    later = [pathlib.Path("/lib", MULTIARCH, name) for name in LOADED_LATER]
+    libraries = {path.name: path for path in linked_by(programs + later) | set(later)}
+    # A GCC from elsewhere puts its own libstdc++ and libgcc_s before Debian's, and the archive could not name their sources.
+    for path in packaged_libraries():
+        libraries |= {name: path for name in libraries if f"{path.name}.".startswith(f"{name}.")}
+    return libraries
+
+
+def loader_among(libraries: Libraries) -> str:
+    return next(name for name in libraries if name.startswith("ld-linux"))
 
 
 def licences(files: set[pathlib.Path], folder: str) -> Tree:
@@ -100,10 +116,10 @@ def licences(files: set[pathlib.Path], folder: str) -> Tree:
 def archive(prefix: pathlib.Path, top: str, mtime: int) -> bytes:
     """A .tar.gz with the one folder `top`. prefix: the files of an installation for /usr."""
     libraries = libraries_of([prefix / program for program in PROGRAMS])
-    loader = next(path for path in libraries if path.name.startswith("ld-linux"))
-    tree = licences(libraries, "share/doc/fairlead/licences")
-    for path in libraries - {loader}:
-        tree[f"lib/fairlead/{path.name}"] = copy_of(path)
+    tree = licences(set(libraries.values()), "share/doc/fairlead/licences")
+    loader = libraries.pop(loader_among(libraries))
+    for name, path in libraries.items():
+        tree[f"lib/fairlead/{name}"] = copy_of(path)
     for program, folder in PROGRAMS.items():
         name = pathlib.PurePath(program).name
         launcher = (HERE / "launcher.in").read_text().replace("@loader@", f"{folder}/{name}").replace("@name@", name)
@@ -129,8 +145,10 @@ def public_authorities() -> Tree:
 
 def image_root(prefix: pathlib.Path) -> Tree:
     libraries = libraries_of([prefix / BALANCER])
-    tree = licences(libraries | {pathlib.Path("/usr/sbin/update-ca-certificates")}, "usr/share/doc/fairlead/licences")
-    tree |= {str(path.relative_to("/")): copy_of(path) for path in libraries}
+    tree = licences({*libraries.values(), pathlib.Path("/usr/sbin/update-ca-certificates")}, "usr/share/doc/fairlead/licences")
+    loader = libraries.pop(loader_among(libraries))
+    tree[str(loader.relative_to("/"))] = copy_of(loader)
+    tree |= {f"lib/{MULTIARCH}/{name}": copy_of(path) for name, path in libraries.items()}
     tree |= public_authorities()
     tree |= dict.fromkeys(("dev", "etc/fairlead", "proc", "run/fairlead", "sys", "var/lib/fairlead"), FOLDER)
     tree[f"usr/{BALANCER}"] = copy_of(prefix / BALANCER)
