@@ -37,8 +37,7 @@ class System:
         subprocess.run(["strip", target], check=True)
 
     def libraries(self, program):
-        said = subprocess.run(["ldd", program], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
-        return {library.lstrip("/"): library for library in re.findall(r"(/\S+) \(0x", said)}
+        return {library.lstrip("/"): library for library in tools.libraries(program)}
 
 
 def make(kernel, build, folder, more=(), system=System(), objects=None):

@@ -4,9 +4,9 @@ Images of servers that people run, out of this machine's own Debian packages, in
 entrypoint that begins as root and goes on as the server's user, a volume, a stop signal, a health check.
 """
 import pathlib
-import subprocess
 
 from .image import NGINX_CONF, busybox_entries, config, entry, late_entries, layer, save
+from .tools import libraries
 
 PYTHON = pathlib.Path("/usr/lib") / pathlib.Path("/usr/bin/python3").resolve().name
 POSTGRES = pathlib.Path("/usr/lib/postgresql") / ("17" if pathlib.Path("/usr/lib/postgresql/17/bin/postgres").exists() else "15")
@@ -42,16 +42,6 @@ exec /usr/bin/setpriv --reuid=redis --regid=redis --clear-groups "$@"
 """
 
 
-def libraries(*programs):
-    """The shared libraries that programs or libraries need."""
-    found = set()
-    for program in programs:
-        if program.read_bytes()[:4] == b"\x7fELF":  # and no script
-            said = subprocess.check_output(["ldd", program], text=True)
-            found.update(word for word in said.split() if word.startswith("/"))
-    return found
-
-
 def files(*paths):
     """Entries for files, whole folders and what these need to run, under the same names."""
     every = set()
@@ -59,7 +49,7 @@ def files(*paths):
         inside = path.rglob("*") if path.is_dir() else [path]
         every.update(file for file in inside if not NOT_NEEDED & set(file.parts) and not file.is_dir())
     programs = [file for file in every if file.suffix == ".so" or file.parent.name in ("bin", "sbin")]
-    every.update(map(pathlib.Path, libraries(*programs)))
+    every.update(pathlib.Path(library) for program in programs for library in libraries(program))
     folders = {parent for file in every for parent in file.parents if str(parent) != "/"}
     return [*(entry(str(folder)[1:]) for folder in sorted(folders)),
             *(entry(str(file)[1:], file.read_bytes(), mode=file.stat().st_mode & 0o777) for file in sorted(every))]

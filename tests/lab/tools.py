@@ -3,6 +3,7 @@
 import hashlib
 import os
 import pathlib
+import platform
 import re
 import shutil
 import subprocess
@@ -93,7 +94,7 @@ def _make_rootfs(rootfs, servers):
     """nginx with the libraries it needs, busybox for a shell, the lab's own servers; nothing else."""
     for folder in FOLDERS:
         (rootfs / folder).mkdir(parents=True)
-    for path in _libraries(NGINX):
+    for path in libraries(NGINX):
         target = rootfs / path.lstrip("/")
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copy2(path, target)
@@ -112,6 +113,11 @@ def _make_rootfs(rootfs, servers):
     shutil.copy2("/etc/nginx/mime.types", rootfs / "etc/mime.types")
 
 
-def _libraries(program):
-    output = subprocess.check_output(["ldd", program], text=True)
+def libraries(program):
+    """
+    What it needs, at paths that the loader finds without this machine's ld.so.conf. That may name a GCC's own folder first.
+    A script or a static program needs nothing.
+    """
+    environment = {"PATH": os.defpath, "LD_LIBRARY_PATH": f"/lib/{platform.machine()}-linux-gnu"}
+    output = subprocess.run(["ldd", program], env=environment, capture_output=True, text=True, check=False).stdout
     return sorted(set(re.findall(r"(/\S+) \(0x", output)))
