@@ -17,7 +17,7 @@ import threading
 import unittest
 
 from overlays import PORT, Member, Plane, vxlan
-from support import inside, reasons, start_lab, wait_for
+from support import OWN_PORTS, inside, reasons, start_lab, wait_for
 
 RED, BLUE = 4097, 4098
 BYTES, WAIT_S = 8 << 20, 20
@@ -90,15 +90,17 @@ def ask(member, where, data, kind=socket.SOCK_STREAM):
         raise TimeoutError(f"{member.name}: no answer from {where}")
 
 
-# What a program of a task sees that asks a virtual IP {count} times, by IPv4 or by a mapped address: who answered, and
+# What a program of a task sees that asks a virtual IP once for each of {ports}, by IPv4 or by a mapped address: who answered, and
 # whom it thinks that it asked. A socket that has no peer asks twice.
 ASK_VIP = """
 import json, socket
 family = socket.{family}
 where = ("::ffff:{address}" if family == socket.AF_INET6 else "{address}", {port})
 answers = []
-for _ in range({count}):
+for port in {ports}:
     with socket.socket(family, socket.{kind}) as made:
+        if not {connected}:
+            made.bind(("", port))  # with the port of an earlier socket it would continue that one's flow
         made.settimeout({wait})
         try:
             if {connected}:
@@ -254,8 +256,8 @@ class Overlay(unittest.TestCase):
             self.members["red1"].run(f"ping -n -q -c 1 -W {WAIT_S} -s {size} {address(200)}")
 
     def ask_vip(self, member, last, count=4, family="AF_INET", kind="SOCK_STREAM", connected=True):
-        script = ASK_VIP.format(family=family, address=address(last), port=PORT, kind=kind, count=count,
-                                connected=connected, wait=WAIT_S)
+        script = ASK_VIP.format(family=family, address=address(last), port=PORT, kind=kind,
+                                ports=[next(OWN_PORTS) for _ in range(count)], connected=connected, wait=WAIT_S)
         return json.loads(member.run(["python3", "-c", script]).stdout)
 
     def test_virtual_ip_leads_to_members(self):
