@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
-/* What a look from outside shows: view.c, maps.c, probe.c, watch.c. */
+/* What a look from outside shows: view.c, maps.c, probe.c, watch.c and bpf/watch.h. */
 #include "dataplane/watch.h"
 #include "lbtables/mesh/lb_backend.h"
 #include "tests/unit/dataplane/kernel/driver_node.h"
