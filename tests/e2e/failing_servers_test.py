@@ -154,8 +154,8 @@ class Example(Premises):
         time.sleep(seconds)
         self.start(server)
 
-    def restart_all(self):
-        for server in self.farm.servers * 2:
+    def restart_all(self, rounds=2):
+        for server in self.farm.servers * rounds:
             self.kill_and_restart(server, 0.3)
 
     def restart_slowly(self, second_s=1):
@@ -506,7 +506,7 @@ class ClusterTest(ClusterExample, SeveralFailingServers, unittest.TestCase):
                 Balancers.cut_power(holder)
             self.serving_node()
             self.start(self.one)
-            self.restart_all()
+            self.restart_all(rounds=1)  # a client that has lost a SYN tries once a second, and a second round could meet its last try
         self.judge(arrivals, longest_s=LONGEST_WAIT_S + TAKEOVER_S)
 
 
