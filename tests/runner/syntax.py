@@ -13,13 +13,13 @@ from .report import Result
 
 CLANG = next(filter(shutil.which, ("clang-19", "clang")), None)
 OUTPUTS = ("-MQ", "-MF", "-o")  # each with its argument
-GCC_ONLY = "-fzero-init-padding-bits=unions"
+GCC_ONLY, CLANG_ONLY = "-fzero-init-padding-bits=unions", "-Wno-enum-float-conversion"  # of meson.build
 
 
 def compile_commands(build):
     """The entries of a build's database, as clang's tools accept them."""
     entries = json.loads((build / "compile_commands.json").read_text())
-    return [entry | {"command": entry["command"].replace(f" {GCC_ONLY}", "")} for entry in entries]
+    return [entry | {"command": entry["command"].replace(GCC_ONLY, CLANG_ONLY)} for entry in entries]
 
 
 def arguments(command):
