@@ -190,7 +190,7 @@ static inline const char *compare_frame(struct differential *d, uint32_t task, c
 		return flows_difference(d);
 	if (v.action == LB_PASS && v.reason == LB_REASON_SEARCH_UNKNOWN)
 		wanted = node6_reset(&d->env, &v, want) ? TC_ACT_REDIRECT : TC_ACT_SHOT;
-	else if (v.action == LB_PASS)
+	else if (v.action == LB_PASS && !(task && v.reason == LB_REASON_ENTRY_CUT)) /* that one goes to the cutter */
 		wanted = TC_ACT_UNSPEC;
 	if (action != wanted)
 		return action == -EBADMSG - 100 ? "the skb's running checksum" : "the action";
