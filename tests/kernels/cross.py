@@ -23,9 +23,8 @@ SOURCES, TESTS = "/packages/fairlead", "obj-tests"
 BUILDER = ("build-essential", "crossbuild-essential-arm64", "libc6-dev:arm64", "libstdc++-12-dev:arm64", "ccache", "qemu-user",
            "clang-19", "libcmocka-dev:arm64", "liburcu-dev:arm64")
 TOOLS = ("busybox-static", "dash", "iproute2", "ethtool", "bpftool", "util-linux")
-# Debian's cross GCC is older than meson.build allows.
-ENVIRONMENT = {"CC": f"clang-19 --target={TRIPLET}", "PATH": "/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root",
-               "LC_ALL": "C.UTF-8", "DEBIAN_FRONTEND": "noninteractive", "CCACHE_NOHASHDIR": "1", "CCACHE_DIR": "/root/.cache/ccache"}
+ENVIRONMENT = {"PATH": "/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8",
+               "DEBIAN_FRONTEND": "noninteractive", "CCACHE_NOHASHDIR": "1", "CCACHE_DIR": "/root/.cache/ccache"}
 ENTER = 'mount --bind "$1" "$1" && mount -t proc proc "$1/proc" && mount --bind -o ro /sys "$1/sys" && exec chroot "$1" sh -ec "$2"'
 
 
@@ -68,7 +67,8 @@ class Builder:
         if not (self.build / "build.ninja").exists():
             self.run('eval "$(DEB_BUILD_MAINT_OPTIONS=hardening=+all dpkg-architecture -a arm64 -c dpkg-buildflags --export=sh)"; '
                      "/usr/share/meson/debcrossgen --arch arm64 -o ../arm64.ini; "
-                     f"meson setup {TESTS} --cross-file ../arm64.ini --buildtype=plain --prefix=/usr -Dtests=true -Ddpdk=enabled")
+                     f"meson setup {TESTS} --cross-file ../arm64.ini --cross-file debian/cross-arm64.ini "
+                     "--buildtype=plain --prefix=/usr -Dtests=true -Ddpdk=enabled")
         self.run(f"ninja -C {TESTS} -k 0 {shlex.join(targets)}")
 
     def introspect(self, what):
@@ -87,7 +87,7 @@ class System(root.System):
         return next(path for path in paths if path.is_file() and not path.is_symlink())  # a link may lead to this machine's
 
     def flows(self, folder):
-        self._builder.run(f"$CC -O2 -static -D_GNU_SOURCE -o {TESTS}/flows tests/lab/flows.c")
+        self._builder.run(f"{TRIPLET}-gcc -O2 -static -D_GNU_SOURCE -o {TESTS}/flows tests/lab/flows.c")
         return self._builder.build / "flows"
 
     def data(self):
