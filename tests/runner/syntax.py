@@ -19,7 +19,7 @@ GCC_ONLY, CLANG_ONLY = "-fzero-init-padding-bits=unions", "-Wno-enum-float-conve
 def compile_commands(build):
     """The entries of a build's database, as clang's tools accept them."""
     entries = json.loads((build / "compile_commands.json").read_text())
-    return [entry | {"command": entry["command"].replace(GCC_ONLY, CLANG_ONLY)} for entry in entries]
+    return [entry | {"command": entry["command"].replace(GCC_ONLY, "") + f" {CLANG_ONLY}"} for entry in entries]
 
 
 def arguments(command):
