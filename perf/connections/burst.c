@@ -4,6 +4,7 @@
 #include <linux/bpf.h>
 #include <rte_eal.h>
 #include <sched.h>
+#include <stdlib.h>
 
 #include "control/base/nanoseconds.h"
 #include "dataplane/dpdk/forward.h"
