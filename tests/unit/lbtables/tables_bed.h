@@ -443,4 +443,15 @@ BED_INLINE uint32_t bed_share(const struct bed *b, const struct lb_ring *r, uint
 				 mac, 6);
 	return share;
 }
+
+/* Field by field, because a returned struct's padding has no value. */
+BED_INLINE void bed_assert_same_usage(struct tables_usage a, struct tables_usage b)
+{
+	assert_int_equal(a.ports, b.ports);
+	assert_int_equal(a.rings, b.rings);
+	assert_int_equal(a.backends, b.backends);
+	assert_int_equal(a.tasks, b.tasks);
+	assert_int_equal(a.vias, b.vias);
+	assert_int_equal(a.slots, b.slots);
+}
 #endif

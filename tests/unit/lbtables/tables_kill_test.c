@@ -149,7 +149,7 @@ static void reopen(struct world *w)
 	u = tables_usage(w->b->t);
 	bed_reopen(w->b);
 	v = tables_usage(w->b->t);
-	assert_memory_equal(&u, &v, sizeof(u));
+	bed_assert_same_usage(u, v);
 	bed_hops_again(w->b);
 }
 

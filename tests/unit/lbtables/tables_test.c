@@ -48,7 +48,7 @@ static void test_adoption(void **state)
 			u = tables_usage(mortal->b->t);
 			bed_reopen(mortal->b);
 			v = tables_usage(mortal->b->t);
-			assert_memory_equal(&u, &v, sizeof(u));
+			bed_assert_same_usage(u, v);
 			world_check(mortal);
 			if (random % 20 == 0)
 				bed_hops_again(mortal->b);
@@ -58,7 +58,7 @@ static void test_adoption(void **state)
 		world_compare(steady, mortal);
 		u = tables_usage(steady->b->t);
 		v = tables_usage(mortal->b->t);
-		assert_memory_equal(&u, &v, sizeof(u));
+		bed_assert_same_usage(u, v);
 		assert_memory_equal(steady->task_ids, mortal->task_ids, sizeof(steady->task_ids));
 	}
 	assert_int_equal(steady->failed, 0);
