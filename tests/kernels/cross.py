@@ -26,6 +26,7 @@ TOOLS = ("busybox-static", "dash", "iproute2", "ethtool", "bpftool", "util-linux
 ENVIRONMENT = {"PATH": "/usr/lib/ccache:/usr/sbin:/usr/bin:/sbin:/bin", "HOME": "/root", "LC_ALL": "C.UTF-8",
                "DEBIAN_FRONTEND": "noninteractive", "CCACHE_NOHASHDIR": "1", "CCACHE_DIR": "/root/.cache/ccache"}
 ENTER = 'mount --bind "$1" "$1" && mount -t proc proc "$1/proc" && mount --bind -o ro /sys "$1/sys" && exec chroot "$1" sh -ec "$2"'
+OFFLINE = ("--net", "sh", "-c", f"ip link set lo up && {ENTER}")
 
 
 class Builder:
@@ -53,7 +54,7 @@ class Builder:
 
     def run(self, script, check=True, network=False):
         """Runs a script in the sources. check: it must succeed, and no compiler may warn."""
-        done = subprocess.run(["unshare", "--mount", "--pid", "--kill-child", *([] if network else ["--net"]), "sh", "-c", ENTER, "enter",
+        done = subprocess.run(["unshare", "--mount", "--pid", "--kill-child", *(("sh", "-c", ENTER) if network else OFFLINE), "enter",
                                self.root, f"cd {SOURCES}; {script}"], env=ENVIRONMENT, text=True, errors="replace",
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False)
         if check and (done.returncode or re.search(r"^\S+:\d+:\d+: warning: ", done.stdout, re.MULTILINE)):
