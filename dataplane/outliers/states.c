@@ -9,6 +9,7 @@
 
 #include "dataplane/kernel/load/growth.h"
 #include "dataplane/kernel/load/pins.h"
+#include "lbtables/director/lb_failure.h"
 
 struct change {
 	uint32_t id;
@@ -21,19 +22,38 @@ static bool is_same_server(const struct lb_server *a, const struct lb_server *b)
 	return a->pool == b->pool && a->addr_be == b->addr_be && a->port_be == b->port_be;
 }
 
-/* It maps one page, because each mapped page of a BPF map counts as the process's memory. */
+/* Maps a part of a table for one write, because each mapped page of a BPF map counts as the process's memory. NULL: that failed. */
+static void *map_part(const char *pin_dir, enum xdp_map map, size_t offset, size_t bytes)
+{
+	const int fd = pins_open_map(pin_dir, map, NULL);
+	void *part;
+
+	if (fd < 0)
+		return NULL;
+	part = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, (off_t)offset);
+	close(fd);
+	return part == MAP_FAILED ? NULL : part;
+}
+
+/* The generations of a growth share this table. */
+static void note_return(const char *pin_dir, uint32_t id)
+{
+	struct lb_director_state *state = map_part(pin_dir, XDP_MAP_DIRECTOR_STATE, 0, sizeof(*state));
+
+	if (!state)
+		return;
+	lb_failure_note_return(state, id);
+	munmap(state, sizeof(*state));
+}
+
 static void change_in(const char *pin_dir, struct change change)
 {
 	const size_t page = (size_t)getpagesize();
 	const size_t offset = change.id * sizeof(struct lb_server);
-	const int fd = pins_open_map(pin_dir, XDP_MAP_SERVERS, NULL);
-	struct lb_server *servers, *server;
+	struct lb_server *servers = map_part(pin_dir, XDP_MAP_SERVERS, offset / page * page, page);
+	struct lb_server *server;
 
-	if (fd < 0)
-		return;
-	servers = mmap(NULL, page, PROT_READ | PROT_WRITE, MAP_SHARED, fd, (off_t)(offset / page * page));
-	close(fd);
-	if (servers == MAP_FAILED)
+	if (!servers)
 		return;
 	server = &servers[offset % page / sizeof(*servers)];
 	if (is_same_server(server, change.seen))
@@ -76,6 +96,8 @@ void states_write(const struct watched_list *list, const struct dp_view *view, c
 			continue;
 		if (change.to == LB_SERVER_ACTIVE && stands_by(list, w))
 			continue;
+		if (change.to == LB_SERVER_ACTIVE)
+			note_return(pin_dir, w->id);
 		change_in(pin_dir, change);
 		change_in(other, change);
 	}

@@ -7,7 +7,8 @@
  * lb_pool_last_resort finds those.
  *
  * It only exchanges LB_SERVER_ACTIVE and LB_SERVER_EJECTED, by compare-and-swap. No ring depends on that, so the driver may write
- * beside it. An apply of an older plan can undo a change, so each look repeats this.
+ * beside it. An apply of an older plan can undo a change, so each look repeats this. Like an apply, it marks a server that returns
+ * (lb_failure.h).
  */
 #include "dataplane/outliers/watched.h"
 

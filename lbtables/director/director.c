@@ -8,6 +8,7 @@
 #include <sys/random.h>
 
 #include "lbtables/director/lb_conn6.h"
+#include "lbtables/director/lb_failure.h"
 #include "lbtables/director/lb_filter.h"
 #include "lbtables/director/pool_plan.h"
 #include "lbtables/lb_limits.h"
@@ -195,6 +196,11 @@ uint32_t director_add_removed(struct lb_director_tables *t, uint32_t pool, const
 	return 0;
 }
 
+static bool is_out_for_a_fault(const struct lb_server *entry)
+{
+	return entry->state == LB_SERVER_EJECTED || lb_server_has_failed(entry->state);
+}
+
 /* Servers that gain flows change before the pool does, so that a new flow always finds one. */
 static void write_servers(struct lb_director_tables *t, const struct pool_plan *plan, const struct director_service *service,
 			  director_added *added, void *context)
@@ -211,6 +217,8 @@ static void write_servers(struct lb_director_tables *t, const struct pool_plan *
 		STORE(entry->max_connections, s->max_connections ? s->max_connections : service->balancing.max_connections);
 		if (plan->state[i] == LB_SERVER_ACTIVE)
 			STORE(entry->weight, s->weight);
+		if (plan->state[i] == LB_SERVER_ACTIVE && is_out_for_a_fault(entry))
+			lb_failure_note_return(t->state, plan->id[i]);
 		if (plan->state[i] == LB_SERVER_ACTIVE || entry->state == LB_SERVER_FREE)
 			STORE(entry->state, plan->state[i]);
 	}

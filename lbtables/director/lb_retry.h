@@ -288,6 +288,8 @@ lb_inline int lb_retry_refused(struct lb_env *env, struct lb_directed *d, uint32
 {
 	if (lb_conn_idle(d->flow.conn.word, d->now) >= LB_TICKS_REFUSED || !lb_retry_is_allowed(env, d->flow.conn.word, history))
 		return LB_RETRY_LEAVES;
+	if (lb_has_returned(lb_env_state(env), lb_conn_server(d->flow.conn.word))) /* so the others may be restarting by now */
+		return LB_RETRY_MOVES;
 	if (lb_history_has_moved(history, d->flow.conn.word)) {
 		if (lb_retry_find_healthy(env, d, history) || lb_retry_find_other(env, d, LB_RESORT_UNTRIED))
 			return LB_RETRY_MOVES;

@@ -8,6 +8,7 @@ import collections
 import contextlib
 import json
 import os
+import select
 import time
 import unittest
 import unittest.mock
@@ -16,7 +17,7 @@ from arrivals import Arrivals
 from dpdk_test import needs_dpdk
 from failover import METRICS, Balancers
 from premises import WAIT_S, Premises
-from support import IS_ALONE, connect, wait_for
+from support import IS_ALONE, any_address, connect, make_socket, wait_for
 from watchdog_test import frozen
 from lab import manual
 from lab.announced import announced
@@ -154,8 +155,8 @@ class Example(Premises):
         time.sleep(seconds)
         self.start(server)
 
-    def restart_all(self, rounds=2):
-        for server in self.farm.servers * rounds:
+    def restart_all(self):
+        for server in self.farm.servers * 2:
             self.kill_and_restart(server, 0.3)
 
     def restart_slowly(self, second_s=1):
@@ -211,6 +212,39 @@ class SeveralFailingServers(FailingServers):
                         pass
                 self.judge(arrivals)
                 self.assertEqual(arrivals.all[0].result, "two")
+
+    def leave_only(self, server):
+        """Stops the other one, and asks until the node knows."""
+        other, states = (self.two, ["active", "ejected"]) if server is self.one else (self.one, ["ejected", "active"])
+        other.programs.kill()
+        with Arrivals(self.client, self.address, self.port, RATE):
+            wait_for(lambda: self.states() == states, WAIT_S, f"the servers are {states}")
+
+    def test_retry_returns_to_a_server_that_is_back(self):
+        """Both servers restart between a client's two SYNs. It has one retry, so that must go to the one that runs."""
+        with self.changed(retries=1, check={"type": "none"}):
+            self.wait_served(self.address, port=self.port, within=START_S)
+            self.leave_only(self.one)
+            self.one.programs.kill()
+            self.start(self.two)
+            asking = self.enterContext(make_socket(self.client, address=any_address(self.address)))
+            with self.only_first_syn(asking.getsockname()[1]):
+                asking.setblocking(False)
+                asking.connect_ex((self.address, self.port))
+                wait_for(lambda: self.states() == ["ejected", "active"], WAIT_S, "the first server has refused the client")
+                self.start(self.one)
+                self.leave_only(self.one)
+            select.select([], [asking], [], WAIT_S)
+            self.assertEqual(asking.getpeername()[:2], (self.address, self.port))
+
+    @contextlib.contextmanager
+    def only_first_syn(self, port):
+        self.client.run(f"""nft 'table inet gate {{ chain output {{ type filter hook output priority 0;
+                                 tcp sport {port} limit rate 1/hour burst 1 packets accept; tcp sport {port} drop; }}; }}'""")
+        try:
+            yield
+        finally:
+            self.client.run("nft delete table inet gate")
 
     def test_probes_pass_a_filter_for_the_traffics_ports(self):
         for server in self.farm.servers:
@@ -506,7 +540,7 @@ class ClusterTest(ClusterExample, SeveralFailingServers, unittest.TestCase):
                 Balancers.cut_power(holder)
             self.serving_node()
             self.start(self.one)
-            self.restart_all(rounds=1)  # a client that has lost a SYN tries once a second, and a second round could meet its last try
+            self.restart_all()
         self.judge(arrivals, longest_s=LONGEST_WAIT_S + TAKEOVER_S)
 
 

@@ -346,6 +346,29 @@ static void second_retry_gets_the_closed_server_that_has_not_refused(void **stat
 	}
 }
 
+/* The two servers restart in turn, so the one that has refused a SYN is the only one by the time that its client repeats it. */
+static void retry_goes_to_the_server_that_is_back(void **state)
+{
+	static const uint8_t states[] = {LB_SERVER_EJECTED, LB_SERVER_CLOSED};
+
+	(void)state;
+	for (uint32_t i = 0; i < sizeof(states); i++) {
+		const uint32_t n = 1 + i * NEXT_ADDRESS;
+		uint32_t first;
+
+		serve(BALANCING_MH, LB_FORWARD_FULLNAT, "11");
+		first = refuse(n);
+		servers[first].state = states[i];
+		apply();
+		servers[first].state = LB_SERVER_ACTIVE;
+		servers[3 - first].state = states[i];
+		apply();
+		pass(1);
+		assert_int_equal(refuse(n), first);
+		assert_int_equal(server_of(client(n), TCP_SYN), 3 - first); /* a new refusal outdates the return */
+	}
+}
+
 static void server_that_leaves_loses_its_connections(void **state)
 {
 	struct outcome seen;
@@ -422,6 +445,7 @@ int main(void)
 	    CASE(backup_or_closed_server_takes_over_before_the_apply),
 	    CASE(closed_server_gets_only_refused_clients),
 	    CASE(second_retry_gets_the_closed_server_that_has_not_refused),
+	    CASE(retry_goes_to_the_server_that_is_back),
 	    CASE(server_that_leaves_loses_its_connections),
 	    CASE(drain_waits_for_each_use),
 	};
