@@ -116,6 +116,7 @@ struct api_request {
 	enum request_phase phase;
 	bool suspended, gone;
 	bool answered;
+	unsigned repetitions;
 	size_t passed_over; /* of a body that came after the answer */
 	struct watch *watch;
 

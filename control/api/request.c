@@ -425,6 +425,11 @@ const char *api_request_pattern(const struct api_request *request)
 	return request->route->pattern;
 }
 
+unsigned api_request_count_repetition(struct api_request *request)
+{
+	return ++request->repetitions;
+}
+
 const char *api_request_caller(const struct api_request *request)
 {
 	return request->caller.name;

@@ -56,6 +56,9 @@ int api_request_json(const struct api_request *request, json_t **json, struct er
 int api_request_filters(const struct api_request *request, struct api_filters **filters,
 			struct error *error);
 
+/* For a handler that begins anew. Returns how often it has done so, with this time. */
+unsigned api_request_count_repetition(struct api_request *request);
+
 /* Called at most once, and not after the answer. NULL takes it back. */
 void api_request_on_gone(struct api_request *request, void (*on_gone)(void *argument),
 			 void *argument);

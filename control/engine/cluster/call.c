@@ -9,6 +9,8 @@
 #include "control/engine/cluster/recorded.h"
 #include "control/store/object.h"
 
+enum { REPETITIONS_MAX = 100 }; /* of a change that others keep overtaking */
+
 /* A request that waits for the manager. */
 struct call {
 	struct engine *engine;
@@ -146,7 +148,7 @@ static void say_outcome(struct call *call, enum store_outcome outcome)
 		call->answer.body = NULL;
 		break;
 	case STORE_OUT_OF_SEQUENCE:
-		if (call->answer.again)
+		if (call->answer.again && api_request_count_repetition(call->request) <= REPETITIONS_MAX)
 			call_read(call->engine, call->request, call->answer.again);
 		else
 			api_reply_out_of_sequence(call->request);
