@@ -265,10 +265,11 @@ lb_inline bool lb_direct6_leaves_ipv6(uint64_t word)
 /* As lb_direct_fit. mtu: for the packet as it leaves. */
 lb_inline int lb_direct6_fit(struct lb_directed *d, const struct lb_directed6 *d6, uint32_t mtu, int action)
 {
-	/* RFC 7915 section 4: no router will fragment it later, and its sender heeds no error. */
-	const bool to_minimum = d6->growth > 0 && d6->may_cut && (d->flow.conn.word & LB_CONN_UDP) && mtu > LB_MTU6_MIN;
-	uint32_t limit = (uint32_t)((int32_t)(to_minimum ? LB_MTU6_MIN : mtu) - d6->growth);
+	const bool is_translated_udp = d6->growth > 0 && (d->flow.conn.word & LB_CONN_UDP);
+	uint32_t limit = (uint32_t)((int32_t)mtu - d6->growth);
 
+	if (is_translated_udp && d6->may_cut && lb_translation_needs_cut(d6->longest, !d6->plain))
+		limit = LB_FRAGMENT4_MAX;
 	if (d6->longest <= limit)
 		return action;
 	if (d6->ipv6 && limit < LB_MTU6_MIN)
@@ -298,7 +299,9 @@ lb_cold int lb_direct6_route(struct lb_env *env, struct lb_directed *d)
 	if (!d6->ipv6 && lb_direct6_leaves_ipv6(word)) {
 		if (d6->unsummed) /* RFC 7915 section 4.5 */
 			return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
-		d6->growth = (word & LB_CONN_UDP) || !d6->plain ? LB_IP6_GROWTH + LB_FRAGMENT6_LEN : LB_IP6_GROWTH;
+		d6->growth = (int16_t)lb_packet_growth(!d6->plain);
+		if ((word & LB_CONN_UDP) && !d6->may_cut) /* its sender will make fragments of the size that an error names */
+			d6->growth = (int16_t)lb_translation_growth(LB_PROTO_UDP);
 	}
 	if (word & LB_CONN_REPLY) {
 		frontend = lb_env_address6(env, word & LB_CONN_CLIENT6 ? lb_handle_id((uint32_t)d->flow.conn.to_addrs) : 0);

@@ -117,10 +117,7 @@ lb_inline bool lb_reply_is_too_long(struct lb_env *env, const struct lb_config *
 	return lb_is_too_long(LB_ENV_SEGMENT(env), frame, p, mtu, v);
 }
 
-/*
- * Must a datagram be fragmented before it is translated (RFC 7915 section 4)? No IPv6 router will do that, and a sender without DF
- * may heed no error: DNS servers ignore them, and some kernels ignore an MTU below 1,280.
- */
+/* Must a task's datagram be fragmented before it is translated? Then *v says so. */
 lb_inline bool lb_reply_needs_cut(struct lb_env *env, const struct lb_ip *p, struct lb_verdict *v)
 {
 	const bool is_fragment = p->fragment_first || p->fragment_later;
@@ -128,7 +125,7 @@ lb_inline bool lb_reply_needs_cut(struct lb_env *env, const struct lb_ip *p, str
 	(void)env;
 	if (!LB_ENV_IPV6(env) || p->proto != LB_PROTO_UDP || p->icmp || !lb_may_cut(LB_ENV_SEGMENT(env), p))
 		return false;
-	if (p->total <= (is_fragment ? LB_FRAGMENT4_MAX : LB_FRAGMENT4_MAX + LB_FRAGMENT6_LEN))
+	if (!lb_translation_needs_cut(p->total, is_fragment))
 		return false;
 	v->reason = LB_REASON_ENTRY_CUT;
 	v->icmp_mtu = LB_FRAGMENT4_MAX;

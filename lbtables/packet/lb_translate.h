@@ -23,10 +23,25 @@ lb_inline void lb_write_ip4(uint8_t *ip, uint8_t tos, uint32_t total, uint16_t i
 /* The longest IPv4 fragment that passes any path as an IPv6 one. */
 enum { LB_FRAGMENT4_MAX = LB_MTU6_MIN - LB_IP6_GROWTH - LB_FRAGMENT6_LEN };
 
-/* How much longer a packet of this protocol may be as IPv6. UDP may get a fragment header. */
+/* How much longer a packet is as IPv6. */
+lb_inline uint32_t lb_packet_growth(bool is_fragment)
+{
+	return LB_IP6_GROWTH + (is_fragment ? LB_FRAGMENT6_LEN : 0U);
+}
+
+/* How much longer any packet of this protocol may be as IPv6, which an MTU must allow for. TCP sends no fragments. */
 lb_inline uint32_t lb_translation_growth(uint32_t proto)
 {
-	return LB_IP6_GROWTH + (proto == LB_PROTO_TCP ? 0U : LB_FRAGMENT6_LEN);
+	return lb_packet_growth(proto != LB_PROTO_TCP);
+}
+
+/*
+ * Must a packet be fragmented to LB_FRAGMENT4_MAX before its translation (RFC 7915 section 4)? It is UDP without DF. No IPv6 router
+ * will fragment it, and its sender may heed no error: some kernels take no MTU below 1,280.
+ */
+lb_inline bool lb_translation_needs_cut(uint32_t total, bool is_fragment)
+{
+	return total + lb_packet_growth(is_fragment) > LB_MTU6_MIN;
 }
 
 /* The ICMP type << 8 | code for an ICMPv6 error (RFC 7915 section 5.2); 0: there is none. */

@@ -4,25 +4,48 @@
 Ordinary servers with IPv6, for each `forward` that this kernel can serve. real_servers6.py has the scenes, and
 tests/nightly/servers plays them by tc too. Classes run in the order of their names, and share one lab.
 """
+import socket
 import unittest
 
-from support import Http, wait_for
+from support import Http, any_address, make_socket, wait_for
 from lab.machine import endpoint, twin
 from lab.servers import HTTP, VIP, VIP6, Programs, service
-from real_servers6 import WAIT_S, Forwarding, Scene
+from real_servers6 import CLOSED, WAIT_S, Forwarding, Scene
 
 CHECK = {"type": "http", "interval": "1m", "timeout": "1m"}  # the first result decides
+DNS_BYTES = 1232  # the longest datagram that passes any IPv6 path whole
+IP_MTU_DISCOVER, IP_PMTUDISC_OMIT = 10, 5
+
+
+class Translation(Forwarding):
+    def test_only_datagrams_beyond_the_size_of_dns_are_fragmented(self):
+        """The IPv4 end sends without DF, as DNS servers do."""
+        self.serve(self.near)
+        client = self.udp(self.closed)
+        server = self.enterContext(make_socket(self.near, socket.SOCK_DGRAM, CLOSED, any_address(self.address(self.near, self.servers))))
+        client.send(b"?")
+        server.connect(server.recvfrom(1)[1])
+        sender, receiver, machine = (client, server, self.near) if self.clients == 4 else (server, client, self.client)
+        sender.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT)
+
+        def count_fragments():
+            return int(machine.output("grep Ip6ReasmReqds /proc/net/snmp6").split()[1])
+        for size, fragments in (DNS_BYTES, 0), (DNS_BYTES + 1, 2):
+            before = count_fragments()
+            sender.send(bytes(size))
+            self.assertEqual(receiver.recv(2 * size), bytes(size))
+            self.assertEqual(count_fragments() - before, fragments)
 
 
 class DrTest(Forwarding, unittest.TestCase):
     forward = "dr"
 
 
-class Fullnat4to6Test(Forwarding, unittest.TestCase):
+class Fullnat4to6Test(Translation, unittest.TestCase):
     clients = 4
 
 
-class Fullnat6to4Test(Forwarding, unittest.TestCase):
+class Fullnat6to4Test(Translation, unittest.TestCase):
     servers = 4
 
 

@@ -200,7 +200,7 @@ static void ipv4_udp_is_cut_for_ipv6_and_needs_a_checksum(void **state)
 
 	(void)state;
 	serve(bed, LB_FORWARD_FULLNAT, 1, (struct balancing){0});
-	s.payload = 1280 - 48 - 8;
+	s.payload = 1232; /* the size that DNS servers choose because it needs no fragments */
 	packet_build(&p, &s);
 	assert_int_equal(families_send(bed, &p, false).action, LB_DIRECT_TO_SERVER);
 	s.payload++;
