@@ -17,7 +17,8 @@ from .jobs import Job
 from .report import Result
 
 CHILD = pathlib.Path(__file__).with_name("child.py")
-SILENCE_S_MAX = 900 if command.LONG else 180  # a test, or the set-up of a class: much longer than any should take
+SILENCE_S_MAX = 180  # a test, or the set-up of a class: much longer than any should take
+NIGHT_SILENCE_S_MAX = 900  # some of the night's tests build an old release, or wait for a timeout of five minutes
 GOODBYE_S = 30  # for what it made, after SIGTERM
 BYTES_PER_S = 400  # of a file's text, for a guess at its time
 SMALL_BUT_SLOW_S = {"upgrade_test": 180, "autoscale_test": 90, "apply_history_test": 45, "access_swarm_test": 60, "empty_slots_test": 35,
@@ -44,22 +45,22 @@ def _run(path, prefix, choice, env):
             stdin=subprocess.DEVNULL, stdout=output, stderr=output, pass_fds=(write_end,))
         os.close(write_end)
         try:
-            yield from _results(child, read_end, prefix, output)
+            yield from _results(child, read_end, prefix, output, SILENCE_S_MAX if choice.without else NIGHT_SILENCE_S_MAX)
         finally:
             os.close(read_end)
             _end(child)
 
 
-def _results(child, read_end, prefix, output):
+def _results(child, read_end, prefix, output, limit_s):
     """Until the child closes its end of the pipe; a last Result where it ended as it should not."""
     current, since, failed = prefix + "*", time.monotonic(), False
-    for event in _events(read_end):
+    for event in _events(read_end, limit_s):
         if event is None:
             child.send_signal(signal.SIGUSR1)  # where it hangs, for the report
             time.sleep(0.2)
             _end(child)
             yield Result(current, "failed", time.monotonic() - since,
-                         f"no end after {SILENCE_S_MAX} s; the rest of the file was not run\n" + _text(output))
+                         f"no end after {limit_s} s; the rest of the file was not run\n" + _text(output))
             return
         if "start" in event:
             current = event["start"]
@@ -73,10 +74,10 @@ def _results(child, read_end, prefix, output):
         yield Result(current, "failed", time.monotonic() - since, f"exit {code}\n" + _text(output))
 
 
-def _events(read_end):
+def _events(read_end, limit_s):
     """The child's events; None when nothing came for too long, or the run stops."""
     rest, since = b"", time.monotonic()
-    while time.monotonic() - since < SILENCE_S_MAX and not command.STOP.is_set():
+    while time.monotonic() - since < limit_s and not command.STOP.is_set():
         if not select.select([read_end], [], [], command.LOOK_S)[0]:
             continue
         data, since = os.read(read_end, 65536), time.monotonic()
