@@ -214,7 +214,9 @@ class HistoryTest(Host, unittest.TestCase):
                    f"{twin(f'10.97.0.{number}')}/64; do ip address add $a dev eth1; done; ip route add default via {router}",
              self.inner: "ip neighbour flush all"},
             {node: f"ip link set eth1 down; ip link set eth1 up; ip route add default via {router}; ip route add default via {twin(router)}"},
-            {self.lab.switch: "p={}; ip link set $p down; ip link set $p up".format(pick(("host1", "host1-inner")))},
+            # A lost carrier deletes the routes by a nexthop object. A rule for the client would then route the model, but not fullnat.
+            {self.lab.switch: "p={}; ip link set $p down; ip link set $p up".format(pick(("host1", "host1-inner"))),
+             node: "ip route flush table 7"},
             {node: f"echo 0 > {NET}/{pick(('ipv4/conf/eth0/forwarding', 'ipv6/conf/lo/forwarding'))}"},
             {node: f"echo {pick((0, 1))} | tee {NET}/ipv[46]/fib_multipath_hash_policy; echo {pick((0, 2))} > {NET}/ipv4/conf/all/rp_filter"},
             {node: f"echo {pick(('1024 40000', '32768 60999', '1024 65535'))} > {NET}/ipv4/ip_local_port_range"},
