@@ -6,6 +6,7 @@
  * a mesh file. It judges no value: the file's parser does, in the API and on the nodes. Pure.
  */
 #include <jansson.h>
+#include <string.h>
 
 #include "control/store/balancing.h"
 
@@ -16,6 +17,12 @@
 #define SERVERS_ORDER_LABEL  BALANCING_LABEL_PREFIX "order"
 #define SERVERS_LIMITS_LABEL BALANCING_LABEL_PREFIX "limits" /* of a cluster */
 enum { SERVERS_ORDER_LEVEL = 5, SERVERS_LIMITS_LEVEL = 5 };  /* as BALANCING_LEVEL */
+
+/* Is it SERVERS_IMAGE? docker's client adds a tag whenever it updates a service. */
+static inline bool servers_is_image(const char *image)
+{
+	return !strcmp(image, SERVERS_IMAGE) || !strcmp(image, SERVERS_IMAGE ":latest");
+}
 
 /* Whether only a service with servers, or only a cluster with such services, has a use for the label. */
 bool servers_is_label(const char *key);

@@ -84,6 +84,12 @@ class CommandsTest(Cluster, unittest.TestCase):
         wait_for(lambda: body_of(self.client, FRONT, 8000), WAIT_S, "the new service answers")
         self.assertIn("- web\n", self.run_on(None, "rollback").stdout)
 
+    def test_service_that_docker_has_updated_is_still_pruned(self):
+        """docker's client adds a tag to the image's name."""
+        self.apply([self.web()])
+        self.node.docker("service", "update", "--detach", "--label-add", "team=a", "web")
+        self.assertEqual(self.apply([], "--prune"), "- web\n")
+
     def test_refusal_of_a_renamed_service_names_prune(self):
         self.apply([self.web(name="old")])
         hint = "The cluster keeps service old, which the file does not list; --prune removes it"

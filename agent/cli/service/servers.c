@@ -24,7 +24,7 @@ static bool has_only_servers(const json_t *service)
 	const json_t *spec = json_object_get(service, "Spec");
 	const char *image = json_text(json_object_get(json_object_get(spec, "TaskTemplate"), "ContainerSpec"), "Image") ?: "";
 
-	if (strcmp(image, SERVERS_IMAGE) != 0 && strcmp(image, SERVERS_IMAGE ":latest") != 0)
+	if (!servers_is_image(image))
 		return false;
 	if (json_number_or(json_object_get(service, "ServiceStatus"), "DesiredTasks", 0))
 		return false;

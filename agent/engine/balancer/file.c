@@ -52,7 +52,7 @@ bool file_has_tasks(const Fl__ServiceSpec *spec)
 {
 	const Fl__ContainerSpec *container = spec->task_template ? spec->task_template->container_spec : NULL;
 
-	return !container || strcmp(container->image ?: "", SERVERS_IMAGE) != 0;
+	return !container || !servers_is_image(container->image ?: "");
 }
 
 bool file_may_prune(const Fl__Service *service)
