@@ -14,6 +14,7 @@ import signal
 import time
 import unittest
 
+from arrivals import Arrivals
 from dpdk_test import needs_dpdk
 from failing_servers_test import ClusterExample, Example
 from failover import Balancers
@@ -499,6 +500,24 @@ class StaticTest(Faults, Example, unittest.TestCase):
             self.one.reset()
             self.node.start_daemon(mesh, timeout=START_S)
             self.wait_standing(self.node, "replies", f"not at {self.family(VIP)} by dr")
+
+    def test_server_that_lost_its_address_before_its_first_ping(self):
+        """Services share a server's allowance of pings, so a new one can serve clients for seconds before its turn."""
+        vip = self.family(VIP)
+        keys = {"forward": "dr", "addresses": [vip], "ports": [{"published": HTTP}], "backends": [{"address": self.family(self.one.ip)}]}
+        self.addCleanup(self.one.reset)
+        self.prepare("dr", self.one)
+
+        def count_pings():
+            return self.one.output("nstat -asz IcmpInEchos Icmp6InEchos | grep Echos")
+        with self.changed(name="first", **keys):
+            before = count_pings()
+            wait_for(lambda: count_pings() != before, WAIT_S, "the server has had a ping")
+            with self.changed(name="second", **keys):
+                with Arrivals(self.client, vip, HTTP, 20, count=30):
+                    pass
+                self.one.reset()
+                self.wait_standing(self.node, "replies", f"not at {vip} by dr")
 
     def test_tunnel_that_the_server_lacks(self):
         for forward in ("ipip", "gue"):

@@ -119,7 +119,9 @@ static void add_way(struct pass *pass, uint32_t id)
 		return;
 	}
 	if (memory->identity != identity_of(way))
-		*memory = (struct memory){.identity = identity_of(way), .stale = stale_handshakes(pass, way)};
+		*memory = (struct memory){.identity = identity_of(way)};
+	if (!memory->was_reached && !memory->budget.unpinged && !memory->verdict.is_astray) /* its first shot may have to wait */
+		memory->stale = stale_handshakes(pass, way);
 	way->mss = memory->mss;
 	way->verdict = memory->verdict;
 	/* The address has moved, and taken the answers along. */
