@@ -99,6 +99,7 @@ static void add_server(struct outliers *outliers, const struct dp_mesh *mesh, co
 		    .after = OUTLIER_DEFAULT_AFTER, .base_ms = OUTLIER_DEFAULT_PAUSE_MS, .is_default = true};
 	}
 	if (target.policy.after) { /* else it is never probed */
+		target.policy.binds_clients = s->balancing.affinity_s && s->server_options.tries != 1;
 		target.policy.doubts_probes = server->forward != LB_FORWARD_FULLNAT;
 		target.policy.finds_overload = throttles(&s->balancing);
 		target.source = outlier_source_choose(mesh, s, target.address, server->forward);

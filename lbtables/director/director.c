@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/param.h>
 #include <sys/random.h>
 
 #include "lbtables/director/lb_conn6.h"
@@ -315,22 +314,6 @@ static void write_cells(struct lb_director_tables *t, const struct pool_plan *pl
 	pool->digest = plan->digest;
 }
 
-/*
- * A client with affinity asks its own server until that is ejected, which by default follows the first pair of refusals
- * (lb_retry.h). The option eject waits for more failures, so the client gets a retry for each further one.
- */
-static uint8_t tries_of(const struct director_service *service)
-{
-	const struct balancing *b = &service->balancing;
-	const uint32_t retries = service->options.tries ? service->options.tries - 1 : (uint32_t)LB_RETRIES_DEFAULT;
-	uint32_t further_pairs;
-
-	if (!retries || !b->affinity_s || !b->eject_after)
-		return (uint8_t)service->options.tries;
-	further_pairs = (b->eject_after - 1U) / 2;
-	return (uint8_t)(MIN(retries + 2 * further_pairs, (uint32_t)LB_RETRIES_MAX) + 1);
-}
-
 static void write_options(struct lb_pool *pool, const struct director_service *service)
 {
 	const struct balancing *b = &service->balancing;
@@ -340,7 +323,7 @@ static void write_options(struct lb_pool *pool, const struct director_service *s
 	STORE(pool->prefix6, b->affinity_s && b->affinity_prefix6 ? b->affinity_prefix6 : (uint8_t)BALANCING_AFFINITY_PREFIX6);
 	STORE(pool->has_ipv6, has_ipv6_server(service));
 	STORE(pool->affinity_ticks, ticks_of(b->affinity_s));
-	STORE(pool->tries, tries_of(service));
+	STORE(pool->tries, (uint8_t)service->options.tries);
 	STORE(pool->log, director_log(&service->options));
 	STORE(pool->tcp_ticks, ticks_of(service->options.tcp_timeout_s));
 	STORE(pool->udp_ticks, ticks_of(service->options.udp_timeout_s));

@@ -33,7 +33,6 @@ enum {
 	LB_COLLISIONS = 1024,
 	LB_FAILURES_IN_LINE = 4,
 	LB_RETRIES_DEFAULT = 2,
-	LB_RETRIES_MAX = 8,
 	LB_TICK_SHIFT = 30, /* the director's tick is 2^30 ns */
 	LB_IPIP_LEN = 20,
 	LB_GUE_LEN = 20 + 8 + 4, /* to an IPv6 server both are LB_IP6_GROWTH longer */

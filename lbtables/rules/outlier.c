@@ -75,16 +75,17 @@ static bool has_recovered(const struct outlier *o, struct outlier_policy policy,
 static bool is_suspect(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)
 {
 	const enum outlier_result seen = count_failures(o, policy.after, counts, now_ms);
+	const bool heeds_one_failure = policy.is_default || policy.binds_clients;
 
-	if (policy.is_default && counts.answered && !counts.refused) /* the failures are over, so the next one is news */
+	if (heeds_one_failure && counts.answered && !counts.refused) /* the failures are over, so the next one is news */
 		o->until_ms = now_ms;
-	if (policy.is_default && o->has_answered && !counts.answered && counts.refused) /* so is the end of its answers */
+	if (heeds_one_failure && o->has_answered && !counts.answered && counts.refused) /* so is the end of its answers */
 		o->until_ms = now_ms;
 	if (counts.answered)
 		o->has_answered = true;
 	if (now_ms < o->until_ms)
 		return false;
-	return seen || (policy.is_default && (counts.refused || o->refused || o->retries));
+	return seen || (heeds_one_failure && (counts.refused || o->refused || o->retries));
 }
 
 void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)

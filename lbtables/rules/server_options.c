@@ -12,6 +12,8 @@
 	.noun = (what)
 #define ONLY_WITH(way) .needs_forward = true, .forward = (way)
 
+enum { RETRIES_MAX = 8 };
+
 const struct server_option server_options[] = {
     {NAMED("forward", "forward"), .kind = SERVER_OPTION_WORD},
     {NAMED("sources", "sources"), .kind = SERVER_OPTION_LIST},
@@ -19,7 +21,7 @@ const struct server_option server_options[] = {
     {NAMED("timeouts", "timeouts"), .kind = SERVER_OPTION_PAIRS},
     {NAMED("port_reuse", "port-reuse"), SWITCH(LB_POOL_RESTS_PORTS, 0), ONLY_WITH(LB_FORWARD_FULLNAT)},
     {NAMED("proxy_protocol", "proxy-protocol"), SWITCH(0, LB_POOL_PROXY), .protocol = IPPROTO_TCP},
-    {NAMED("retries", "retries"), NUMBER(tries, 0, LB_RETRIES_MAX, "a number of retries"), .protocol = IPPROTO_TCP,
+    {NAMED("retries", "retries"), NUMBER(tries, 0, RETRIES_MAX, "a number of retries"), .protocol = IPPROTO_TCP,
      .level = BALANCING_RETRIES_LEVEL},
     {NAMED("udp_one_reply", "udp-one-reply"), SWITCH(LB_POOL_MANY_REPLIES, LB_POOL_ONE_REPLY), .protocol = IPPROTO_UDP,
      ONLY_WITH(LB_FORWARD_FULLNAT)},

@@ -302,6 +302,23 @@ static void by_default_one_retry_is_probed(void **state)
 	assert_int_equal(outlier_probe_ms(&o, DEFAULT), 0);
 }
 
+static void bound_clients_do_not_wait_for_the_options_count(void **state)
+{
+	static const struct outlier_counts failures[] = {
+	    {.attempts = 3, .answered = 1, .refused = 2},
+	    {.attempts = 1, .retries = 1},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < 2 * sizeof(failures) / sizeof(*failures); i++) {
+		const struct outlier_policy policy = {.after = 10, .base_ms = 30000, .binds_clients = i % 2};
+		struct outlier o = {0};
+
+		outlier_observe(&o, policy, failures[i / 2], 100);
+		assert_int_equal(outlier_probe_ms(&o, policy), policy.binds_clients ? OUTLIER_PROBE_MS : 0);
+	}
+}
+
 /* Returns whether a server without clients fails by the probe that its doubt brings. */
 static bool fails_in_doubt(bool doubts_probes, enum outlier_result result)
 {
@@ -342,6 +359,7 @@ int main(void)
 	    cmocka_unit_test(connections_without_data_raise_a_suspicion),
 	    cmocka_unit_test(by_default_one_refusal_is_probed_and_an_answer_ends_the_ejection),
 	    cmocka_unit_test(by_default_one_retry_is_probed),
+	    cmocka_unit_test(bound_clients_do_not_wait_for_the_options_count),
 	    cmocka_unit_test(an_answer_or_a_probe_ends_a_doubt),
 	    cmocka_unit_test(by_default_clean_answers_end_the_rest),
 	    cmocka_unit_test(by_default_a_server_that_stops_just_after_a_probe_is_probed_again),

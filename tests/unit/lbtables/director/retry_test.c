@@ -213,31 +213,6 @@ static void ejected_server_is_the_last_resort_of_its_backup(void **state)
 	assert_int_equal(server_of(client(1), TCP_SYN), 1);
 }
 
-/* With the option eject, the daemon acts after so many refusals. Linux sends its SYNs in pairs. */
-static void bound_client_outlasts_the_failures_before_an_ejection(void **state)
-{
-	(void)state;
-	service.balancing.affinity_s = 100;
-	service.balancing.affinity_prefix = 32;
-	for (uint32_t after = 1; after <= LB_RETRIES_MAX; after++) {
-		uint32_t own;
-
-		service.balancing.eject_after = (uint16_t)after;
-		serve(BALANCING_MH, LB_FORWARD_FULLNAT, "11");
-		own = establish(client(after)).server - BED_SERVER(0);
-		bed_request(bed, client(after), TCP_RST);
-		pass(20);
-		for (uint32_t refusals = 0; refusals < after; refusals += 2) {
-			assert_int_equal(refuse(after), own);
-			assert_int_equal(refuse(after), own);
-			pass(1);
-		}
-		servers[own].state = LB_SERVER_EJECTED;
-		apply();
-		assert_int_equal(server_of(client(after), TCP_SYN), 3 - own);
-	}
-}
-
 /* The first server is ejected and silent, and the second is full. */
 static void serve_without_room(uint8_t backup_state)
 {
@@ -440,7 +415,6 @@ int main(void)
 	    CASE(writer_that_refuses_sends_no_client_to_its_backup),
 	    CASE(backup_is_the_last_resort),
 	    CASE(ejected_server_is_the_last_resort_of_its_backup),
-	    CASE(bound_client_outlasts_the_failures_before_an_ejection),
 	    CASE(client_waits_for_an_ejected_server_only_while_it_has_retries),
 	    CASE(backup_or_closed_server_takes_over_before_the_apply),
 	    CASE(closed_server_gets_only_refused_clients),
