@@ -12,6 +12,7 @@ import time
 from support import inside
 
 PATIENCE_S = 30
+BURST = 32  # new clients in one turn. A loop that has fallen behind must still serve the earlier ones
 TCP_INFO_SIZE, TOTAL_RETRANSMISSIONS_AT = 104, 100
 
 
@@ -60,8 +61,9 @@ class Arrivals:
         began = time.monotonic()
         with selectors.DefaultSelector() as selector:
             while self._has_more() or selector.get_map():
-                while self._has_more() and len(self.all) < (time.monotonic() - began) * self._rate:
-                    self._open(selector)
+                for _ in range(BURST):
+                    if self._has_more() and len(self.all) < (time.monotonic() - began) * self._rate:
+                        self._open(selector)
                 for key, _ in selector.select(0.002):
                     self._work(selector, key.fileobj, key.data)
                 oldest = next(iter(selector.get_map().values()), None)
