@@ -179,6 +179,8 @@ class FaultsTest(Cluster, unittest.TestCase):
     def test_address_on_no_subnet(self):
         self.apply_address("192.0.2.10")
         self.notice("critical", "192.0.2.10", "subnet")
+        self.node.reload(self.mesh)
+        self.assertEqual([row["address"] for row in self.status()["addresses"]], [self.address])  # no removed source to wait for
 
     def test_address_of_a_node(self):
         self.apply(addresses=[self.standby.ip], sources=None)
@@ -282,7 +284,8 @@ class FaultsTest(Cluster, unittest.TestCase):
 
     def test_all_servers_are_drained(self):
         for server in (self.one, self.two):
-            self.assertEqual(self.status()["level"], "ok")
+            status = self.status()
+            self.assertEqual(status["level"], "ok", texts(status))
             self.node.fairlead("drain", server.ip)
             self.addCleanup(self.node.fairlead, "enable", server.ip)
         self.notice("critical", "no usable server", "drained")

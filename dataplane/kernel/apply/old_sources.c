@@ -116,8 +116,10 @@ static void list_removed(struct old_sources *old, const char *pin_dir, bool ipv6
 		const struct lb_announced *entry = &pinned.table->entries[i];
 		const struct ip_address address = pinned_announce_address(pinned, i);
 
-		if (entry->methods & LB_ANNOUNCE_ARP && !is_configured(&list->mesh, address))
-			old->at[old->count++] = (struct dp_floating){address, home_of(entry, &list->mesh)};
+		if (!(entry->methods & LB_ANNOUNCE_ARP) || is_configured(&list->mesh, address))
+			continue;
+		old->is_unreachable[old->count] = !entry->ifindex && !announce_holder(pinned.table, entry, dp_now_ms());
+		old->at[old->count++] = (struct dp_floating){address, home_of(entry, &list->mesh)};
 	}
 	pinned_announce_unmap(pinned);
 }
@@ -134,6 +136,17 @@ static void list_pools(struct old_sources *old, const struct lb_director_tables 
 	}
 }
 
+/* No flow can begin from such an address. It was probably a mistake, which the status would go on reporting. */
+static void forget_unreachable(const struct old_sources *old, struct uses *uses)
+{
+	for (uint32_t i = 0; i < old->count; i++) {
+		if (!old->is_unreachable[i] || !uses->is_used[i])
+			continue;
+		uses->is_used[i] = false;
+		uses->count--;
+	}
+}
+
 static void drop_unused(struct old_sources *old, const struct lb_tables *tables)
 {
 	struct uses uses = {0};
@@ -141,6 +154,7 @@ static void drop_unused(struct old_sources *old, const struct lb_tables *tables)
 
 	find_in_pools(old, &tables->director, &uses);
 	find_in_peers(old, &uses);
+	forget_unreachable(old, &uses);
 	if (uses.count)
 		old->looked_ms = dp_now_ms();
 	find_in_flows(old, tables, &uses);
