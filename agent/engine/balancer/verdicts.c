@@ -72,7 +72,7 @@ static struct verdict judge_node(const json_t *was, const json_t *is)
 static struct verdict judge_nodes(const struct store_view *view, const json_t *before, const json_t *after, const char *service,
 				  bool changes)
 {
-	struct verdict worst = verdict_of(UNKNOWN, "is not verified, because no director tells its verdicts; upgrade the nodes");
+	struct verdict worst = verdict_of(UNKNOWN, "is not verified, because its directors do not answer, or need an upgrade");
 	struct store_iterator nodes;
 	const Fl__Node *node;
 	char names[160] = "";
