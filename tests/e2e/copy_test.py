@@ -135,8 +135,8 @@ class Copy(Engine):
                 self.assertEqual(str((out / "link").readlink()), "made")
                 self.docker("cp", "-L", f"{container}:/out", out / "users")
                 self.assertIn("web:x:1000", (out / "users").read_text(), "the container's own, not the machine's")
-                self.assertIn(f"Could not find the file /absent in container {container}",
-                              self.refused("cp", f"{container}:/absent", out))
+                self.assertRegex(self.refused("cp", f"{container}:/absent", out),  # Debian 12's client has words of its own
+                                 f"Could not find the file /absent in container {container}|No such container:path: {container}:/absent")
         data = self.host.run(self.command("cp", f"{running}:/www", "-"), text=False).stdout
         with tarfile.open(fileobj=io.BytesIO(data)) as tar:
             self.assertEqual(tar.getnames(), ["www", "www/index.html"])
