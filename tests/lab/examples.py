@@ -12,6 +12,7 @@ packages and of fairlead-balancer. Its /etc, /run, /usr/local/bin and the folder
 import dataclasses
 import json
 import re
+import shlex
 import shutil
 
 from . import manual
@@ -25,13 +26,17 @@ MACHINE = re.compile(r"\b(?:(?:host|client|server)\d|router)\b")
 APPLY = re.compile(r"fairlead apply -f (\S+)")
 PRIVATE = ("/var/log", "/var/spool", "/var/www", "/srv", "/dev/shm")
 # The folders keep their subfolders, which the packages' programs expect, and lose the real machine's files.
+# The checkout and the build may lie in one of them, so they are mounted again from descriptors.
 MAKE_PRIVATE = f"""set -e
+exec 8< {shlex.quote(str(ROOT))} 9< {shlex.quote(str(BUILD))}
 for place in {" ".join(PRIVATE)}; do
     [ -d $place ] || continue
     folders=$(find $place -type d -printf 'install -d -m %m -o %U -g %G "%p"\\n')
     mount -t tmpfs tmpfs $place
     eval "$folders"
-done"""
+done
+mount --no-canonicalize --rbind /proc/self/fd/8 {shlex.quote(str(ROOT))}
+mount --no-canonicalize --rbind /proc/self/fd/9 {shlex.quote(str(BUILD))}"""
 
 
 class Step(manual.Block):
