@@ -30,7 +30,7 @@ class Node(Engine):
         self.assertNotIn("india", self.docker("volume", "prune", "-f"))
         self.docker("rm", "-f", container)
         self.assertEqual(self.docker("volume", "rm", "india"), "india")
-        self.assertIn("get india: no such volume", self.refused("volume", "rm", "india"))
+        self.assertRegex(self.refused("volume", "rm", "india"), "get india: no such volume|No such volume: india")  # by the client's age
         self.assertIn("includes invalid characters", self.refused("volume", "create", "a b"))
         self.assertIn("volume name is too short", self.refused("volume", "create", "a"))
         self.assertIn('plugin "odd" not found', self.refused("volume", "create", "-d", "odd", "x"))

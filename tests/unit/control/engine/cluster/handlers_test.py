@@ -808,13 +808,13 @@ class CliTest(HandlersTest):
         with open(compose, "w", encoding="utf-8") as file:
             file.write("version: '3'\nservices:\n  db:\n    image: mysql:5.7\n    volumes: ['data:/var/lib/mysql']\n"
                        "  front:\n    image: wordpress\n    ports: ['8001:80']\nvolumes:\n  data:\n")
-        said = self.docker("stack", "deploy", "--detach=true", "--resolve-image=never", "-c", compose, "s")
+        said = self.docker("stack", "deploy", "--resolve-image=never", "-c", compose, "s")
         self.assertEqual(sorted(said.splitlines()),
                          ["Creating network s_default", "Creating service s_db", "Creating service s_front"])
         self.assertIn("s         2", self.docker("stack", "ls"))
         eventually(lambda: self.docker("stack", "services", "s").count("1/1") == 2, "both services")
         self.assertEqual(sorted(self.docker("stack", "ps", "--format", "{{.Name}}", "s").split()), ["s_db.1", "s_front.1"])
-        self.docker("stack", "deploy", "--detach=true", "--resolve-image=never", "-c", compose, "s")
+        self.docker("stack", "deploy", "--resolve-image=never", "-c", compose, "s")
         self.docker("stack", "rm", "s")
         self.assertEqual([s["Name"] for s in self.api.get("/networks") if s["Name"].startswith("s_")], [])
 
