@@ -3,6 +3,7 @@
 import pathlib
 import signal
 import subprocess
+import threading
 
 from . import stats
 from .capture import Capture
@@ -73,7 +74,8 @@ class Machine:
         """Namespaces without anything in them; also of a machine that was closed."""
         self.spaces = Namespaces(str(self.lab.tools / "hold"), f"{self.lab.name}-{self.name}",
                                  self.lab.keep, self.group)
-        self._children = []
+        self._children = []  # close() must reap each, or the machine's init never ends
+        self._lock = threading.Lock()  # of _children
         self._alive = True
 
     # -- commands ------------------------------------------------------------------------------
@@ -81,8 +83,9 @@ class Machine:
         """subprocess.Popen in the machine; a string is run by sh. It dies with the machine."""
         if isinstance(command, str):
             command = ["sh", "-c", command]
-        child = self.spaces.popen([str(word) for word in command], **options)
-        self._children = [other for other in self._children if other.poll() is None] + [child]
+        with self._lock:
+            child = self.spaces.popen([str(word) for word in command], **options)
+            self._children = [other for other in self._children if other.poll() is None] + [child]
         return child
 
     def run(self, command, check=True, timeout=60, input=None, **options):
@@ -177,7 +180,8 @@ class Machine:
         if not self._alive:
             return
         self._alive = False
-        self.spaces.kill()
+        with self._lock:
+            self.spaces.kill()
         for child in self._children:
             child.wait()
         self.spaces.close()

@@ -4,12 +4,14 @@
 Tests the lab without the mesh: three hosts and a client; tasks by plain routing inside the hosts
 (gateway="host"); and that nothing is left of a lab, however it ends.
 """
+import concurrent.futures
 import hashlib
 import os
 import pathlib
 import signal
 import subprocess
 import sys
+import time
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parent.parent))
@@ -206,6 +208,14 @@ class EndTest(unittest.TestCase):
         self.assertFalse(spaces & spaces_in_use())
         for file in held:
             file.close()
+
+    def test_processes_that_threads_have_started(self):
+        """A child that the lab does not reap stays a zombie, and the machine's init waits for it."""
+        with concurrent.futures.ThreadPoolExecutor(4) as pool, Lab(hosts=0) as lab:
+            first = lab.client.popen("sleep 600")
+            first.poll = lambda: time.sleep(0.05)  # each start looks at the earlier children, and now lets the others overtake it
+            started = list(pool.map(lab.client.popen, ["sleep 600"] * 8))
+        self.assertEqual({child.returncode for child in started}, {-signal.SIGKILL})
 
     def test_exception(self):
         with self.assertRaises(ZeroDivisionError):
