@@ -34,6 +34,11 @@ lb_inline void lb_failure_note_return(struct lb_director_state *state, uint32_t 
 	lb_failure_note(state, server, 0, 0);
 }
 
+lb_inline bool lb_failure_is_return(uint64_t word, uint32_t server)
+{
+	return word == server;
+}
+
 lb_inline uint64_t lb_failure_word(const struct lb_director_state *state, uint32_t server)
 {
 	return state ? lb_read_once(&state->lines[lb_failure_line(server)].failures[server % LB_FAILURES_IN_LINE]) : 0;
@@ -42,16 +47,15 @@ lb_inline uint64_t lb_failure_word(const struct lb_director_state *state, uint32
 /* Has the server been out and come back since it last failed a handshake? */
 lb_inline bool lb_has_returned(const struct lb_director_state *state, uint32_t server)
 {
-	return lb_failure_word(state, server) == server;
+	return lb_failure_is_return(lb_failure_word(state, server), server);
 }
 
 /* port_be 0: at any port. */
 lb_inline bool lb_has_just_failed(const struct lb_director_state *state, uint32_t server, uint32_t port_be, uint32_t now)
 {
 	const uint64_t word = lb_failure_word(state, server);
-	const bool is_return = word == server;
 
-	if ((uint16_t)word != server || is_return || lb_conn_idle(word, now) >= LB_TICKS_FAILURE)
+	if ((uint16_t)word != server || lb_failure_is_return(word, server) || lb_conn_idle(word, now) >= LB_TICKS_FAILURE)
 		return false;
 	return !port_be || (uint32_t)word >> 16 == port_be;
 }

@@ -48,8 +48,8 @@ enum {
 struct outlier_policy {
 	uint32_t after, base_ms;
 	bool is_default;
-	bool
-	    binds_clients; /* by affinity. Their few retries go to this server until it is ejected, so one failure is a suspicion */
+	/* By affinity. Their few retries go to this server until it is ejected, so one failure is a suspicion. */
+	bool binds_clients;
 	bool doubts_probes; /* the server may turn them away, and yet accept clients */
 	bool finds_overload;
 };
