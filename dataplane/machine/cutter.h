@@ -3,7 +3,7 @@
 #define FL_DATAPLANE_MACHINE_CUTTER_H
 /*
  * A pair of links on which datagrams are fragmented that do not fit into the tunnel (bpf/cutter.h):
- * flcut0 has no checksum offload, so that what comes out of flcut1 is complete.
+ * flcut0 has no checksum offload, so what comes out of flcut1 is complete, and a GSO packet comes out in its segments.
  */
 #include <stdbool.h>
 #include <stdint.h>

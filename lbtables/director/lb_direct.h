@@ -196,7 +196,7 @@ lb_inline int lb_direct_fit(struct lb_env *env, struct lb_directed *d, const str
 		return action == LB_DIRECT_TO_CLIENT ? action : lb_direct_drop(d, LB_REASON_DROP_TOO_BIG);
 	action = lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_NEEDS_FRAGMENTING, LB_REASON_ICMP_TOO_BIG);
 	d->icmp_mtu = (uint16_t)mtu;
-	if (!lb_may_cut(LB_ENV_SEGMENT(env), p))
+	if (!lb_may_cut(p))
 		return action;
 	d->reason = LB_REASON_ENTRY_CUT;
 	return LB_DIRECT_CUT;

@@ -30,13 +30,11 @@ lb_inline bool lb_direct6_parse(struct lb_env *env, const struct lb_frame *frame
 /* Notes what the later steps need of a packet. */
 lb_inline void lb_direct6_measure(struct lb_env *env, struct lb_directed6 *d6, const struct lb_frame *frame, const struct lb_ip *p)
 {
-	const uint32_t longest = lb_longest(LB_ENV_SEGMENT(env), frame) - LB_ETH_LEN;
-
 	(void)env;
 	d6->ipv6 = p->ipv6;
 	d6->total = p->total;
-	d6->longest = longest < p->total ? longest : p->total;
-	d6->may_cut = lb_may_cut(LB_ENV_SEGMENT(env), p);
+	d6->longest = lb_longest_packet(LB_ENV_SEGMENT(env), frame, p);
+	d6->may_cut = lb_may_cut(p);
 	d6->may_answer = !p->icmp && !p->fragment_later;
 	d6->plain = d6->may_answer && !p->fragment_first;
 }

@@ -118,14 +118,14 @@ lb_inline bool lb_reply_is_too_long(struct lb_env *env, const struct lb_config *
 }
 
 /* Must a task's datagram be fragmented before it is translated? Then *v says so. */
-lb_inline bool lb_reply_needs_cut(struct lb_env *env, const struct lb_ip *p, struct lb_verdict *v)
+lb_inline bool lb_reply_needs_cut(struct lb_env *env, const struct lb_frame *frame, const struct lb_ip *p, struct lb_verdict *v)
 {
 	const bool is_fragment = p->fragment_first || p->fragment_later;
 
 	(void)env;
-	if (!LB_ENV_IPV6(env) || p->proto != LB_PROTO_UDP || p->icmp || !lb_may_cut(LB_ENV_SEGMENT(env), p))
+	if (!LB_ENV_IPV6(env) || p->proto != LB_PROTO_UDP || p->icmp || !lb_may_cut(p))
 		return false;
-	if (!lb_translation_needs_cut(p->total, is_fragment))
+	if (!lb_translation_needs_cut(lb_longest_packet(LB_ENV_SEGMENT(env), frame, p), is_fragment))
 		return false;
 	v->reason = LB_REASON_ENTRY_CUT;
 	v->icmp_mtu = LB_FRAGMENT4_MAX;
@@ -214,7 +214,7 @@ lb_inline void lb_reply_fragment(struct lb_env *env, const struct lb_frame *fram
 	via = lb_env_via(env, fragment.via);
 	if (!via)
 		return;
-	if (lb_reply_needs_cut(env, p, v))
+	if (lb_reply_needs_cut(env, frame, p, v))
 		return;
 	port = lb_port_read(env, lb_port_index(fragment.port_be, p->proto == LB_PROTO_UDP), via->addr_be);
 	if (lb_reply_is_too_long(env, config, frame, p, via, port.flags & LB_PORT_DSR, v))
@@ -326,7 +326,7 @@ lb_inline void lb_reply_packet(struct lb_env *env, const struct lb_config *confi
 		lb_refuse(v, LB_REASON_DROP_TTL);
 		return;
 	}
-	if (!lb_reply_needs_cut(env, p, v) && lb_reply_is_too_long(env, config, frame, p, via, port.flags & LB_PORT_DSR, v))
+	if (!lb_reply_needs_cut(env, frame, p, v) && lb_reply_is_too_long(env, config, frame, p, via, port.flags & LB_PORT_DSR, v))
 		return;
 	state = lb_flow_state(value);
 	to.addr_be = via->addr_be;

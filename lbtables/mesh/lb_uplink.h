@@ -47,11 +47,10 @@ lb_inline void lb_verdict_init(struct lb_verdict *v)
 }
 
 /* RFC 1812 section 5.2.7.1: what may be fragmented is no error of its sender's. DPDK could not be sure that the kernel
- * gets it: a tap may take less than the device. */
-lb_inline bool lb_may_cut(uint32_t segment, const struct lb_ip *p)
+ * gets it: a tap may take less than the device. The kernel segments a GSO packet on its way to the cutter. */
+lb_inline bool lb_may_cut(const struct lb_ip *p)
 {
-	return LB_ENV_TASKS && !segment && !p->ipv6 && p->ip[0] == LB_IP_PLAIN &&
-	       !(lb_load16(p->ip + LB_IP_FRAGMENT) & LB_IP_DF_BE);
+	return LB_ENV_TASKS && !p->ipv6 && p->ip[0] == LB_IP_PLAIN && !(lb_load16(p->ip + LB_IP_FRAGMENT) & LB_IP_DF_BE);
 }
 
 /* Does it not fit through the tunnel to the backend, or into this node's tasks? Frames that GRO has merged are tc's, and
@@ -71,7 +70,7 @@ lb_inline bool lb_entry_is_too_long(uint32_t segment, bool hairpin, const struct
 		mtu = lb_backend_mtu(backend);
 	if (!lb_is_too_long(segment, frame, p, mtu, v))
 		return false;
-	if (p->total > mtu && lb_may_cut(segment, p)) {
+	if (p->total > mtu && lb_may_cut(p)) {
 		v->action = LB_PASS;
 		v->reason = LB_REASON_ENTRY_CUT;
 		v->icmp_mtu = (uint16_t)mtu;

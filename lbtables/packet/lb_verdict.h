@@ -98,6 +98,14 @@ lb_inline uint32_t lb_longest(uint32_t segment, const struct lb_frame *frame)
 	return LB_ETH_LEN + header + segment;
 }
 
+/* The same for the IP packet, without the frame's header and trailer. */
+lb_inline uint32_t lb_longest_packet(uint32_t segment, const struct lb_frame *frame, const struct lb_ip *p)
+{
+	const uint32_t longest = lb_longest(segment, frame) - LB_ETH_LEN;
+
+	return longest < p->total ? longest : p->total;
+}
+
 /* Does a packet not fit? Then its sender is told what does. The frame counts, because bytes after the packet would
  * travel along. */
 lb_inline bool lb_is_too_long(uint32_t segment, const struct lb_frame *frame, const struct lb_ip *p,
