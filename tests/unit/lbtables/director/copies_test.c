@@ -2,7 +2,10 @@
 /* Copies of flows between two directors: the cases that failover_test.c's model leaves open. */
 #include "tests/unit/lbtables/director/pair.h"
 
-enum { MINUTE_MS = 60000 };
+enum {
+	MINUTE_MS = 60000,
+	SURE_COPY_MS = 1000, /* a query's copy counts for LB_TICKS_COPY, less up to a tick for the rounding on each node */
+};
 
 static void limits_count_the_connections_of_all_nodes(void **state)
 {
@@ -178,8 +181,9 @@ static void only_a_handover_copies_the_queries_that_await_their_reply(void **sta
 	assert_int_equal(bed_audit(all.at[B].bed), 0);
 	query = bed_request(bed, client(1), 0);
 	copies_scan(&all.at[A].copies, COPIES_HANDOVER);
+	peers_pass(&all, SURE_COPY_MS);
+	assert_int_equal(bed_reply(all.at[B].bed, &query, 0).action, LB_DIRECT_TO_CLIENT);
 	settle_and_use(B);
-	assert_int_equal(bed_reply(bed, &query, 0).action, LB_DIRECT_TO_CLIENT);
 	assert_int_equal(bed_reply(bed, &answered, 0).action, LB_DIRECT_SKIP);
 	assert_int_equal(bed_reply(bed, &stale, 0).action, LB_DIRECT_DROP); /* another client may have had its port by now */
 }
