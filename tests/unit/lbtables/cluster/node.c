@@ -318,6 +318,16 @@ static bool decide_fast(struct node *n, struct lb_host_frame *f, struct lb_verdi
 	       (lb_task_fast_here(&n->env, config, &frame, &fast, v) || lb_open_fast_here(&n->env, config, &frame, &fast, via, v));
 }
 
+bool node_has_flow(struct node *n, uint64_t key)
+{
+	FLOW_TABLES_FOR_EACH (&n->tables, table)
+		for (uint32_t b = 0; b <= *table.mask; b++)
+			for (int i = 0; i < LB_WAYS; i++)
+				if (flow_table_bucket(&table, b)->way[i].key == key)
+					return true;
+	return false;
+}
+
 struct lb_verdict node_from_uplink(struct node *n, struct frame *f)
 {
 	struct lb_host_frame host = host_frame(&f->packet);

@@ -32,6 +32,8 @@ void node_stop(struct node *n);
 /* Writes n->view and the node's own tasks and addresses into its tables. */
 void node_write_tables(struct node *n);
 void node_restart_writer(struct node *n);
+/* Is this key in the buckets of either family? */
+bool node_has_flow(struct node *n, uint64_t key);
 void node_resize_flows(struct node *n, enum lb_family family, uint32_t buckets);
 /* Fills the spill tables with entries of no task, up to a few places; and takes those out again. */
 void node_fill_spill(struct node *n);

@@ -2,6 +2,7 @@
 #include "tests/unit/lbtables/cluster/task.h"
 
 #include "tests/unit/lbtables/cluster/cluster.h"
+#include "tests/unit/lbtables/twins.h"
 
 /* In ticks. All but the first apply only to sockets that have no client. */
 enum { TIME_WAIT_TICKS = 60, HANDSHAKE_TICKS = 63, RETRANSMIT_TICKS = 15, KEEPALIVE_TICKS = 200 };
@@ -143,6 +144,21 @@ void task_lacks_flow(struct cluster *c, struct task *t, const struct frame *f)
 
 	if (s)
 		note_eviction(c, s);
+}
+
+static uint64_t flow_key_of(const struct cluster *c, const struct task *t, const struct socket *s)
+{
+	const uint32_t client =
+	    s->dialed.ipv6 ? pseudo_address_of(c->hash_key, address6_of_host(s->dialed.saddr)) : s->dialed.saddr;
+
+	return lb_flow_key(__builtin_bswap32(client), lb_swap16(s->tuple.dport), t->id, false);
+}
+
+void task_note_evicted_handshakes(const struct cluster *c, struct task *t)
+{
+	for (struct socket *s = t->sockets; s && s < t->sockets + t->socket_count; s++)
+		if (s->tcp.state == TCP_SYN_RECEIVED && !node_has_flow(t->node, flow_key_of(c, t, s)))
+			note_eviction(c, s);
 }
 
 /* A socket with a client never gives up, so that the checks see every stall. */

@@ -50,6 +50,8 @@ void task_end(struct task *t);
 void task_free(struct task *t);
 
 void task_receive(struct cluster *c, struct task *t, const struct frame *f);
+/* Looks into the node's table. Call it before a SYN, which may take an evicted flow's key and so hide the eviction. */
+void task_note_evicted_handshakes(const struct cluster *c, struct task *t);
 /* This segment of the task has no flow, so the node's firewall drops it (agent/network/firewall.c). */
 void task_lacks_flow(struct cluster *c, struct task *t, const struct frame *f);
 void task_send(struct cluster *c, struct task *t, const struct socket *s, struct segment segment);

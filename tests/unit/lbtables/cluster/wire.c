@@ -152,11 +152,24 @@ static void trace_verdict(struct cluster *c, const struct node *n, const struct 
 	cluster_trace(c, f->label, "  node %u (view %u): %s", NODE_NUMBER(n->self.vtep), n->view.version, reasons[v->reason]);
 }
 
+/* Only tiny tables evict, and others take too long to search. */
+static void note_evicted_handshakes(struct cluster *c, const struct node *n)
+{
+	if (c->scenario->flow_buckets != BUCKETS_TINY)
+		return;
+	for (struct task *t = c->tasks; t < c->tasks + TASKS_MAX; t++)
+		if (t->alive && t->node == n)
+			task_note_evicted_handshakes(c, t);
+}
+
 /* These two return true if the frame is back in the queue. */
 static bool hop_from_uplink(struct cluster *c, struct node *n, struct frame *f)
 {
-	const struct lb_verdict v = node_from_uplink(n, f);
+	struct lb_verdict v;
 
+	if (f->label.serial && c->clients[f->label.client].tcp.state == TCP_SYN_SENT)
+		note_evicted_handshakes(c, n);
+	v = node_from_uplink(n, f);
 	trace_verdict(c, n, f, &v);
 	switch (v.action) {
 	case LB_ENCAP:
