@@ -133,6 +133,16 @@ static void retry_others(struct probes *p, const struct dp_view *view, const str
 	}
 }
 
+/* Do more of this server's service fail than the option eject may take out? */
+static bool lacks_room(const struct probes *p, const struct watched *failed)
+{
+	size_t failing = 0;
+
+	for (const struct watched *w = p->watched->at; w < p->watched->at + p->watched->count; w++)
+		failing += outlier_fails(&w->rule) && !strcmp(w->row.service, failed->row.service);
+	return failing > outlier_room(failed->serving);
+}
+
 /* A server may admit only the announced source, so a probe from the node's address would tell nothing. */
 static bool can_be_doubted(const struct dp_view *view, const struct watched *w)
 {
@@ -165,10 +175,12 @@ void probes_work(struct probes *p, const struct dp_view *view, bool begins, int6
 			probes_ask_closed(p, view, w, now_ms);
 		else if (begins || w->probe)
 			probe(p, view, w, now_ms);
-		if (has_failed || !outlier_fails(&w->rule) || !w->policy.is_default)
+		if (has_failed || !outlier_fails(&w->rule))
 			continue;
-		retry_others(p, view, w, now_ms);
-		doubt_others(p, view, w);
+		if (w->policy.is_default || (w->is_server && lacks_room(p, w)))
+			retry_others(p, view, w, now_ms);
+		if (w->policy.is_default)
+			doubt_others(p, view, w);
 	}
 }
 

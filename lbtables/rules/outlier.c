@@ -193,5 +193,5 @@ size_t outlier_grant(struct outlier_claim *claims, size_t count, size_t serving)
 {
 	if (count > 1)
 		qsort(claims, count, sizeof(*claims), compare_claims);
-	return count < serving / 2 ? count : serving / 2;
+	return count < outlier_room(serving) ? count : outlier_room(serving);
 }

@@ -103,6 +103,10 @@ struct outlier_claim {
 	const char *name; /* breaks ties */
 	void *backend;    /* the caller's */
 };
+static inline size_t outlier_room(size_t serving)
+{
+	return serving / 2;
+}
 /* Sorts one service's claims, and returns how many of the first are ejected: the earliest, and at most half of the
  * `serving` backends, among which the claimants count. */
 size_t outlier_grant(struct outlier_claim *claims, size_t count, size_t serving);

@@ -213,20 +213,31 @@ class SeveralFailingServers(FailingServers):
                 self.judge(arrivals)
                 self.assertEqual(arrivals.all[0].result, "two")
 
+    def assert_lone_client_leaves_its_stopped_server(self):
+        bound, = self.names(self.address, 1, port=self.port)
+        getattr(self, bound).programs.kill()
+        try:
+            with Arrivals(self.client, self.address, self.port, RATE, count=1) as arrivals:
+                pass
+        finally:
+            self.start(getattr(self, bound))
+        self.assertEqual([each.result for each in arrivals.all], list({"one", "two"} - {bound}))
+
     def test_lone_client_with_affinity_does_not_wait_for_the_count_of_eject(self):
         """No check comes to its rescue."""
         for eject in "2,1s", "100,1s":
             with self.subTest(eject), self.changed(affinity="10m", eject=eject, check={"type": "none"}):
                 self.wait_served(self.address, port=self.port, within=START_S)
                 self.wait_states(active=2)
-                bound, = self.names(self.address, 1, port=self.port)
-                getattr(self, bound).programs.kill()
-                try:
-                    with Arrivals(self.client, self.address, self.port, RATE, count=1) as arrivals:
-                        pass
-                finally:
-                    self.start(getattr(self, bound))
-                self.assertEqual([each.result for each in arrivals.all], list({"one", "two"} - {bound}))
+                self.assert_lone_client_leaves_its_stopped_server()
+
+    def test_ejected_server_that_is_back_makes_room_for_the_next(self):
+        """Only one of two may be ejected, and a bound client leaves only an ejected server."""
+        with self.changed(affinity="10m", eject="3,10m", check={"type": "none"}):
+            self.wait_served(self.address, port=self.port, within=START_S)
+            self.wait_states(active=2)
+            for _ in self.farm.servers:
+                self.assert_lone_client_leaves_its_stopped_server()
 
     def leave_only(self, server):
         """Stops the other one, and asks until the node knows."""
