@@ -48,8 +48,13 @@ static bool have_same(const json_t *a, const json_t *b, const char *key)
 	return json_equal(json_object_get(a, key), json_object_get(b, key));
 }
 
+static bool is_of_usable_server(const json_t *fault, const json_t *usable)
+{
+	return json_object_get(json_object_get(usable, json_text(fault, "service")), json_text(fault, "server"));
+}
+
 /* A hole only stalls large transfers. Any other fault of a way fails clients once each usable server has it. */
-static bool fails_clients(const json_t *fault, const json_t *faults, const json_t *services)
+static bool fails_clients(const json_t *fault, const json_t *faults, const json_t *services, const json_t *usable)
 {
 	const char *check = json_text(fault, "check") ?: "";
 	const json_t *service = json_object_get(services, json_text(fault, "service") ?: ""), *other;
@@ -61,18 +66,19 @@ static bool fails_clients(const json_t *fault, const json_t *faults, const json_
 	if (!json_text(fault, "server") || !strcmp(check, "server-mtu") || !json_is_true(json_object_get(service, "serves")))
 		return false;
 	json_array_foreach (faults, i, other)
-		if (have_same(fault, other, "check") && have_same(fault, other, "service"))
+		if (have_same(fault, other, "check") && have_same(fault, other, "service") && is_of_usable_server(other, usable))
 			json_object_set_new(servers, json_text(other, "server"), json_true());
 	return (json_int_t)json_object_size(servers) >= json_number_or(service, "usable", 0);
 }
 
 static void add_faults(const struct reporting *r, const json_t *faults, const json_t *services)
 {
+	AUTO_JSON json_t *usable = json_array_size(faults) ? report_usable_servers(r) : NULL;
 	const json_t *fault;
 	size_t i;
 
 	json_array_foreach (faults, i, fault)
-		problem_add(r->problems, fails_clients(fault, faults, services) ? STATUS_CRITICAL : STATUS_WARNING,
+		problem_add(r->problems, fails_clients(fault, faults, services, usable) ? STATUS_CRITICAL : STATUS_WARNING,
 			    json_text(fault, "service"), json_text(fault, "cure"), "%s", json_text(fault, "text") ?: "");
 }
 

@@ -20,4 +20,6 @@ struct reporting {
 
 /* The report's "services", a new reference. */
 json_t *report_services(const struct reporting *r);
+/* {SERVICE: {SERVER: true}} for the servers that count as "usable" there, named as in a fault. A new reference. */
+json_t *report_usable_servers(const struct reporting *r);
 #endif

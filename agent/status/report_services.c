@@ -264,6 +264,21 @@ static struct tally *tally_of(const json_t *services, struct tally *tallies, con
 	return at < 0 ? NULL : &tallies[at];
 }
 
+json_t *report_usable_servers(const struct reporting *r)
+{
+	json_t *usable = json_object();
+
+	for (const struct server_row *row = r->servers.rows; row < r->servers.rows + r->servers.count; row++) {
+		if (has_state(row, "removed") || standing_of_server(r, row).reason)
+			continue;
+		if (!json_object_get(usable, row->service))
+			json_object_set_new(usable, row->service, json_object());
+		json_object_set_new(json_object_get(usable, row->service),
+				    ip_endpoint_text(row->real, ntohs(row->entry.port_be)).text, json_true());
+	}
+	return usable;
+}
+
 json_t *report_services(const struct reporting *r)
 {
 	AUTO_JSON json_t *services = json_object();

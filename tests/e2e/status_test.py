@@ -167,20 +167,26 @@ class FaultsTest(Cluster, unittest.TestCase):
     def apply_address(self, address):
         self.apply(addresses=[address], sources=[address])
 
+    def correct_address(self):
+        """A removed source lingers only if it can have flows."""
+        self.node.reload(self.mesh)
+        self.assertEqual([row["address"] for row in self.status()["addresses"]], [self.address])
+
     def test_address_of_another_machine(self):
         self.add(self.two, "address", "10.99.0.77/24 dev eth0")
         self.apply_address("10.99.0.77")
         self.notice("critical", "10.99.0.77", self.two.output("cat /sys/class/net/eth0/address"))
+        self.correct_address()
 
     def test_address_of_the_gateway(self):
         self.apply_address(self.router.ip)
         self.notice("critical", self.router.ip, "gateway")
+        self.correct_address()
 
     def test_address_on_no_subnet(self):
         self.apply_address("192.0.2.10")
         self.notice("critical", "192.0.2.10", "subnet")
-        self.node.reload(self.mesh)
-        self.assertEqual([row["address"] for row in self.status()["addresses"]], [self.address])  # no removed source to wait for
+        self.correct_address()
 
     def test_address_of_a_node(self):
         self.apply(addresses=[self.standby.ip], sources=None)
@@ -230,6 +236,14 @@ class FaultsTest(Cluster, unittest.TestCase):
         service = {key: value for key, value in self.mesh["services"][0].items() if key != "sources"}
         self.node.reload({"floating": ["10.99.0.201"], "services": [service | {"forward": "nat"}]})
         self.notice("critical", self.one.ip, "10.99.0.201")
+
+    def test_dr_server_without_the_address_is_no_alarm_once_it_is_out(self):
+        self.addCleanup(self.two.reset)
+        self.two.prepare("dr", vip=self.address)
+        self.apply(forward="dr", sources=None)
+        status = self.wait_status(lambda status: self.web(status)["usable"] == 1 and f"not at {self.address}" in texts(status),
+                                  "one server is out, and its fault is named")
+        self.assertEqual(status["level"], "warning", texts(status))
 
     def test_cable_of_the_holder(self):
         self.pull_cable(self.holder)

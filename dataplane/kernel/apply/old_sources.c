@@ -63,27 +63,31 @@ static void find_in_flows(const struct old_sources *old, const struct lb_tables 
 	}
 }
 
-/* Until the apply is done, this node or a peer may open another flow from these. */
-static void find_in_pools(const struct old_sources *old, const struct lb_director_tables *t, struct uses *uses)
+static bool is_source_of(const struct lb_director_tables *t, uint32_t pool, struct ip_address address)
 {
-	for (uint32_t pool = 1; pool < LB_POOLS_MAX; pool++) {
-		if (!has_pool(old->pools, pool))
-			continue;
-		for (uint32_t i = 0; i < t->pools[pool].source_count; i++)
-			note_use(old, ip_address_of4((struct in_addr){t->pools[pool].sources_be[i]}), uses);
-		for (uint32_t i = 0; t->ipv6.pools && i < t->ipv6.pools[pool].source_count; i++)
-			note_use(old, ip_address_of6(address6_unpack(t->ipv6.pools[pool].sources[i])), uses);
-	}
+	for (uint32_t i = 0; i < t->pools[pool].source_count; i++)
+		if (ip_address_equals(ip_address_of4((struct in_addr){t->pools[pool].sources_be[i]}), address))
+			return true;
+	for (uint32_t i = 0; t->ipv6.pools && i < t->ipv6.pools[pool].source_count; i++)
+		if (ip_address_equals(ip_address_of6(address6_unpack(t->ipv6.pools[pool].sources[i])), address))
+			return true;
+	return false;
 }
 
-/* A peer's own source is in no pool of this node, and the copies of its youngest flows may be under way. */
-static void find_in_peers(const struct old_sources *old, struct uses *uses)
+/* May a flow from old->at[index] still appear? The first case that fits decides. */
+static bool expects_flows(const struct old_sources *old, const struct lb_director_tables *t, uint32_t index)
 {
-	if (dp_now_ms() >= old->removed_ms + LOOK_MS)
-		return;
-	for (uint32_t i = 0; i < old->count; i++)
-		if (old->at[i].home.s_addr)
-			note_use(old, old->at[i].address, uses);
+	/* No reply would find it, as with an address that is on no subnet or is another machine's. */
+	if (!old->has_holder[index])
+		return false;
+	/* A peer's own source is in no pool of this node, and the copies of its youngest flows may be under way. */
+	if (old->at[index].home.s_addr && dp_now_ms() < old->removed_ms + LOOK_MS)
+		return true;
+	/* Until the apply is done, this node or a peer may open another one. */
+	for (uint32_t pool = 1; pool < LB_POOLS_MAX; pool++)
+		if (has_pool(old->pools, pool) && is_source_of(t, pool, old->at[index].address))
+			return true;
+	return false;
 }
 
 /* The mesh of a list also has the announced addresses among its ways in. */
@@ -118,7 +122,7 @@ static void list_removed(struct old_sources *old, const char *pin_dir, bool ipv6
 
 		if (!(entry->methods & LB_ANNOUNCE_ARP) || is_configured(&list->mesh, address))
 			continue;
-		old->is_unreachable[old->count] = !entry->ifindex && !announce_holder(pinned.table, entry, dp_now_ms());
+		old->has_holder[old->count] = announce_holder(pinned.table, entry, dp_now_ms());
 		old->at[old->count++] = (struct dp_floating){address, home_of(entry, &list->mesh)};
 	}
 	pinned_announce_unmap(pinned);
@@ -136,25 +140,14 @@ static void list_pools(struct old_sources *old, const struct lb_director_tables 
 	}
 }
 
-/* No flow can begin from such an address. It was probably a mistake, which the status would go on reporting. */
-static void forget_unreachable(const struct old_sources *old, struct uses *uses)
-{
-	for (uint32_t i = 0; i < old->count; i++) {
-		if (!old->is_unreachable[i] || !uses->is_used[i])
-			continue;
-		uses->is_used[i] = false;
-		uses->count--;
-	}
-}
-
 static void drop_unused(struct old_sources *old, const struct lb_tables *tables)
 {
 	struct uses uses = {0};
 	uint32_t kept = 0;
 
-	find_in_pools(old, &tables->director, &uses);
-	find_in_peers(old, &uses);
-	forget_unreachable(old, &uses);
+	for (uint32_t i = 0; i < old->count; i++)
+		if (expects_flows(old, &tables->director, i))
+			note_use(old, old->at[i].address, &uses);
 	if (uses.count)
 		old->looked_ms = dp_now_ms();
 	find_in_flows(old, tables, &uses);

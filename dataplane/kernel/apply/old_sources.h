@@ -11,7 +11,7 @@
 
 struct old_sources {
 	struct dp_floating at[LB_ANNOUNCED_MAX];
-	bool is_unreachable[LB_ANNOUNCED_MAX]; /* during old_sources_keep: it has no link on this node, and no holder */
+	bool has_holder[LB_ANNOUNCED_MAX]; /* as at, during old_sources_keep */
 	uint32_t count;
 	uint64_t pools[LB_POOLS_MAX / 64];             /* whose flows count: those of a removed service have ended */
 	uint64_t looked_ms, removed_ms;                /* the second: when the last one left the configuration */
