@@ -4,9 +4,9 @@
 /*
  * Datagrams for published ports that are too long for the tunnel and may be fragmented (no DF).
  *
- *   uplink --redirect--> flcut0 ===veth=== flcut1 --> twice to itself: the first part, then the rest,
- *                        (completes an                which goes the mesh's way like any packet, or
- *                        open checksum)               is too long again
+ *   uplink --redirect--> flcut0 ===veth=== flcut1 --> to itself, once for each part. Each
+ *                        (completes an open           part goes the mesh's way like any
+ *                        checksum, splits a batch)    packet
  *
  * The first part goes first: the others find their way by what is noted of it.
  *
@@ -16,37 +16,22 @@
 #include "lbtables/frontend/lb_index.h"
 #include "lbtables/packet/lb_translate.h"
 
-/* On flcut1. mark: with the MTU. Inlined, it would share a load with its caller, and the verifier refuses that for a context. */
-lb_global int fl_cut_in_two(struct __sk_buff *skb, uint32_t mark)
-{
-	skb->mark = mark;
-	if (bpf_clone_redirect(skb, skb->ifindex, BPF_F_INGRESS))
-		return TC_ACT_SHOT;
-	skb->mark = mark | FL_CUT_REST;
-	return (int)bpf_redirect(skb->ifindex, BPF_F_INGRESS);
-}
+enum { FL_PARTS_MAX = 32 }; /* in one pass; a rest that is still too long comes again */
 
-/* To flcut0; there, twice to itself. Without it the kernel says that nobody listens. */
-lb_global int fl_cut(struct __sk_buff *skb, uint32_t mtu)
+/* The payload of each part but the last. */
+static __always_inline uint32_t fl_part_bytes(uint32_t mark)
 {
-	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
-	const uint32_t mark = FL_CUT | skb->cb[FL_CB_HAIRPIN] | (mtu & 0xffff);
+	const uint32_t part = ((mark & 0xffff) - LB_IP_MIN) & ~7U;
 
-	if (!cutter || !cutter->out)
-		return TC_ACT_UNSPEC;
-	fl_reorder_note_cut(skb, mtu);
-	if (skb->ifindex != cutter->in) {
-		skb->mark = 0;
-		return (int)bpf_redirect(cutter->out, 0);
-	}
-	return fl_cut_in_two(skb, mark);
+	return part < FL_ROOM_MAX ? part : (uint32_t)FL_ROOM_MAX;
 }
 
 /* Makes the frame the part that its mark says. 0, or what is not as it was. */
 lb_global int fl_take_part(struct __sk_buff *skb)
 {
 	const uint32_t mark = skb->mark;
-	uint32_t part = ((mark & 0xffff) - LB_IP_MIN) & ~7U, total, place;
+	const uint32_t part = fl_part_bytes(mark);
+	uint32_t total, place;
 	const bool rest = mark & FL_CUT_REST;
 	uint8_t *ip = (uint8_t *)(long)skb->data + LB_ETH_LEN;
 	uint16_t was[2], now[2];
@@ -60,8 +45,6 @@ lb_global int fl_take_part(struct __sk_buff *skb)
 		return (int)bpf_skb_change_type(skb, FL_PACKET_HOST);
 	if (!(mark & 0xffff))
 		return 0;
-	if (part > FL_ROOM_MAX)
-		part = FL_ROOM_MAX;
 	if (ip + LB_IP_MIN > (uint8_t *)(long)skb->data_end || ip[0] != 0x45)
 		return -1;
 	was[0] = lb_load16(ip + 2);
@@ -93,6 +76,42 @@ lb_global int fl_take_part(struct __sk_buff *skb)
 	return 0;
 }
 
+/*
+ * On flcut1. mark: with the MTU. All parts join the queue together, because a receiver gives a datagram up if too many others come
+ * between its fragments (ipfrag_max_dist). Inlined, it would share a load with its caller, and the verifier refuses that for a
+ * context.
+ */
+lb_global int fl_cut_in_parts(struct __sk_buff *skb, uint32_t mark)
+{
+	LB_NO_UNROLL
+	for (uint32_t parts = 1;; parts++) {
+		skb->mark = mark;
+		if (bpf_clone_redirect(skb, skb->ifindex, BPF_F_INGRESS))
+			return TC_ACT_SHOT;
+		skb->mark = mark | FL_CUT_REST;
+		if (parts == FL_PARTS_MAX || skb->len - fl_part_bytes(mark) <= LB_ETH_LEN + (mark & 0xffff))
+			return (int)bpf_redirect(skb->ifindex, BPF_F_INGRESS);
+		if (fl_take_part(skb))
+			return TC_ACT_SHOT;
+	}
+}
+
+/* To flcut0; there, to itself for each part. Without it the kernel says that nobody listens. */
+lb_global int fl_cut(struct __sk_buff *skb, uint32_t mtu)
+{
+	const struct fl_cutter *cutter = FL_LOOKUP(fl_cutters, 0);
+	const uint32_t mark = FL_CUT | skb->cb[FL_CB_HAIRPIN] | (mtu & 0xffff);
+
+	if (!cutter || !cutter->out)
+		return TC_ACT_UNSPEC;
+	fl_reorder_note_cut(skb, mtu);
+	if (skb->ifindex != cutter->in) {
+		skb->mark = 0;
+		return (int)bpf_redirect(cutter->out, 0);
+	}
+	return fl_cut_in_parts(skb, mark);
+}
+
 /* On flcut1, for a frame with FL_CUT_REPLY. The task's hook has checked its source address. */
 lb_global int fl_cut_reply(struct __sk_buff *skb)
 {
@@ -104,7 +123,7 @@ lb_global int fl_cut_reply(struct __sk_buff *skb)
 	if (!config || fl_take_part(skb) || bpf_skb_load_bytes(skb, LB_AT_IP + LB_IP_SADDR, &source_be, sizeof(source_be)))
 		return TC_ACT_SHOT;
 	if (skb->len > LB_ETH_LEN + LB_FRAGMENT4_MAX)
-		return fl_cut_in_two(skb, FL_CUT | FL_CUT_REPLY | LB_FRAGMENT4_MAX);
+		return fl_cut_in_parts(skb, FL_CUT | FL_CUT_REPLY | LB_FRAGMENT4_MAX);
 	id = lb_index_find(&env, config, source_be, LB_INDEX_TASK_ADDR);
 	task = id ? lb_env_task(&env, id) : NULL;
 	return task ? (int)bpf_redirect(task->ifindex, BPF_F_INGRESS) : TC_ACT_SHOT;

@@ -17,7 +17,7 @@ from lab.servers import Farm, service
 
 TASK, SERVER4, SERVER6, TARGET = 8001, 8002, 8003, 53
 BOTH = ["ipv4", "ipv6"]
-UDP_SEGMENT, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT = 103, 10, 5
+UDP_SEGMENT, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT, SO_RCVBUFFORCE = 103, 10, 5, 33
 DNS_BYTES = 1232          # the longest datagram that passes any IPv6 path whole
 LINK_BYTES = 1500 - 28    # the longest that an IPv4 link carries
 TUNNEL_BYTES = 1450 - 28  # and a task's link
@@ -45,9 +45,10 @@ class BatchesTest(unittest.TestCase):
         server.connect(server.recvfrom(1)[1])
         return client, server
 
-    def assert_batch_arrives(self, sender, receiver, size):
+    def assert_batch_arrives(self, sender, receiver, size, count=3):
         """The last datagram of a batch may be shorter."""
-        datagrams = [random.randbytes(length) for length in (size, size, size, 100)]
+        datagrams = [random.randbytes(length) for length in [size] * count + [100]]
+        receiver.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 20)
         sender.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT)
         sender.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, size)
         sender.send(b"".join(datagrams))
@@ -65,6 +66,14 @@ class BatchesTest(unittest.TestCase):
     def test_from_a_client_to_an_ipv6_server(self):
         client, server = self.open_flow(self.lab.host(1).ip, SERVER6, self.server, "::")
         self.assert_batch_arrives(client, server, LINK_BYTES)
+
+    def test_fragments_of_a_datagram_stay_together(self):
+        """Linux gives a datagram up after 64 fragments of others. Here are 44 datagrams, of three each."""
+        node = self.lab.host(1)
+        node.run(f"ip route add {self.lab.client.ip} via {self.lab.router.ip} mtu 576")
+        self.addCleanup(node.run, f"ip route delete {self.lab.client.ip}")
+        client, server = self.open_flow(node.ip, SERVER4, self.server)
+        self.assert_batch_arrives(server, client, 1400, count=44)
 
     def test_from_a_server_to_an_ipv6_client(self):
         self.narrow_the_clients_link()
