@@ -275,6 +275,8 @@ lb_inline int lb_direct6_fit(struct lb_directed *d, const struct lb_directed6 *d
 	if (d6->longest <= limit)
 		return lb_direct_drop(d, LB_REASON_DROP_TOO_BIG);
 	action = lb_direct_icmp(d, LB_ICMP_UNREACHABLE, LB_ICMP_NEEDS_FRAGMENTING, LB_REASON_ICMP_TOO_BIG);
+	if (is_translated_udp && !d6->may_cut) /* its sender will make fragments of the size that the error names */
+		limit = mtu - lb_translation_growth(LB_PROTO_UDP);
 	d->icmp_mtu = (uint16_t)limit;
 	if (!d6->may_cut)
 		return action;
@@ -298,8 +300,6 @@ lb_cold int lb_direct6_route(struct lb_env *env, struct lb_directed *d)
 		if (d6->unsummed) /* RFC 7915 section 4.5 */
 			return lb_direct_drop(d, LB_REASON_DROP_MALFORMED);
 		d6->growth = (int16_t)lb_packet_growth(!d6->plain);
-		if ((word & LB_CONN_UDP) && !d6->may_cut) /* its sender will make fragments of the size that an error names */
-			d6->growth = (int16_t)lb_translation_growth(LB_PROTO_UDP);
 	}
 	if (word & LB_CONN_REPLY) {
 		frontend = lb_env_address6(env, word & LB_CONN_CLIENT6 ? lb_handle_id((uint32_t)d->flow.conn.to_addrs) : 0);

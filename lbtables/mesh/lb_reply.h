@@ -113,8 +113,12 @@ lb_inline bool lb_reply_is_too_long(struct lb_env *env, const struct lb_config *
 
 	if (frame->length <= LB_MTU_MIN + LB_ETH_LEN || (direct && !growth))
 		return false;
-	mtu = (direct ? config->uplink_mtu : lb_tunnel_mtu(env, config, via->vtep_be)) - growth;
-	return lb_is_too_long(LB_ENV_SEGMENT(env), frame, p, mtu, v);
+	mtu = direct ? config->uplink_mtu : lb_tunnel_mtu(env, config, via->vtep_be);
+	/* A whole datagram needs no fragment header. The error allows for one, because its sender will then make fragments. */
+	if (growth &&
+	    lb_longest(LB_ENV_SEGMENT(env), frame) + lb_packet_growth(p->fragment_first || p->fragment_later) <= mtu + LB_ETH_LEN)
+		return false;
+	return lb_is_too_long(LB_ENV_SEGMENT(env), frame, p, mtu - growth, v);
 }
 
 /* Must a task's datagram be fragmented before it is translated? Then *v says so. */

@@ -163,6 +163,14 @@ class Ipv6Test(unittest.TestCase):
                             self.assertEqual(asking.recv(65535), payload)
         self.assertEqual(checksum_errors(self.lab), {})
 
+    def test_datagram_with_df_may_fill_the_tunnel(self):
+        self.web4.host.run("ip route flush cache", net=self.web4.netns)
+        size = 1450 - 40 - 8  # the tunnel's MTU, less the headers of IPv6 and UDP
+        with make_socket(self.web4, socket.SOCK_DGRAM, 53) as server, make_socket(self.client, socket.SOCK_DGRAM, address="::") as asking:
+            asking.sendto(b"?", (self.entry.ip6, NAMES4))
+            server.sendto(bytes(size), server.recvfrom(1)[1])
+            self.assertEqual(asking.recv(65535), bytes(size))
+
     def test_dig_gets_a_fragmented_answer(self):
         self.narrow()
         texts = [letter * 250 for letter in "abcdefghij"]

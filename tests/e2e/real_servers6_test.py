@@ -14,18 +14,29 @@ from real_servers6 import CLOSED, WAIT_S, Forwarding, Scene
 
 CHECK = {"type": "http", "interval": "1m", "timeout": "1m"}  # the first result decides
 DNS_BYTES = 1232  # the longest datagram that passes any IPv6 path whole
+IPV6_AND_UDP_BYTES = 40 + 8
 IP_MTU_DISCOVER, IP_PMTUDISC_OMIT = 10, 5
 
 
 class Translation(Forwarding):
-    def test_only_datagrams_beyond_the_size_of_dns_are_fragmented(self):
-        """The IPv4 end sends without DF, as DNS servers do."""
+    def open_udp_flow(self):
+        """Returns the socket of the IPv4 end, and the socket and the machine of the IPv6 end."""
         self.serve(self.near)
         client = self.udp(self.closed)
         server = self.enterContext(make_socket(self.near, socket.SOCK_DGRAM, CLOSED, any_address(self.address(self.near, self.servers))))
         client.send(b"?")
         server.connect(server.recvfrom(1)[1])
-        sender, receiver, machine = (client, server, self.near) if self.clients == 4 else (server, client, self.client)
+        return (client, server, self.near) if self.clients == 4 else (server, client, self.client)
+
+    def test_datagram_with_df_may_fill_the_ipv6_link(self):
+        sender, receiver, _ = self.open_udp_flow()
+        size = self.lab.mtu - IPV6_AND_UDP_BYTES
+        sender.send(bytes(size))
+        self.assertEqual(receiver.recv(2 * size), bytes(size))
+
+    def test_only_datagrams_beyond_the_size_of_dns_are_fragmented(self):
+        """The IPv4 end sends without DF, as DNS servers do."""
+        sender, receiver, machine = self.open_udp_flow()
         sender.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT)
 
         def count_fragments():
