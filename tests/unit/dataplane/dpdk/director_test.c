@@ -25,12 +25,14 @@
 #include "lbtables/director/director.h"
 #include "lbtables/director/lb_director_host.h"
 #include "tests/unit/bpf/bpf_node.h"
+#include "tests/unit/bpf/fake_clock.h"
 #include "tests/unit/bpf/mutate.h"
 #include "tests/unit/dataplane/dpdk/dpdk_side.h"
 
 enum {
 	BURSTS = 1500, /* so few that no IP ID comes twice */
 	BURST = 32,
+	BURST_NS = 10 * 1000 * 1000, /* between bursts. Within one the time stands, or a build would take a SYN for a repetition */
 	FORWARDS = LB_FORWARD_GUE + 1, /* a service for each, at CORPUS_PORT + its number */
 	SERVERS_EACH = 2,
 	SERVERS = FORWARDS * SERVERS_EACH,
@@ -231,11 +233,8 @@ static void check(struct slot *s, const struct dpdk_side_result *r, bool has_ker
 {
 	struct lb_host_frame f = {.bytes = s->out.bytes, .head = s->in.head, .length = s->in.length, .size = sizeof(s->out.bytes)};
 	struct lb_directed d = {0};
-	struct timespec now;
 	int action;
 
-	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
-	bed.host.env.now_ns = (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
 	s->out = s->in;
 	action = lb_host_direct(&bed.host.env, &f, &d);
 	s->out.head = f.head;
@@ -269,6 +268,8 @@ static void run_burst(uint32_t services)
 	const bool has_kernel = below(2);
 	struct bpf_run run;
 
+	bed.host.env.now_ns += BURST_NS;
+	fake_clock_set(bed.host.env.now_ns);
 	bed.maps.tables.director.director->steer_mtu = reach_mtu(&bed.maps.tables.director, bed.bpf.uplink);
 	bed.bpf.maps.config->flags = bed.host.tables.config->flags = below(2) ? LB_CONFIG_ROUTES : 0;
 	for (uint32_t i = 0; i < BURST; i++) {
@@ -348,12 +349,13 @@ static int setup(void **state)
 	(void)state;
 	memcpy(config.mac, packet_mac_node, sizeof(config.mac));
 	bed.socket = socket(AF_XDP, SOCK_RAW | SOCK_CLOEXEC, 0);
-	if (setsockopt(bed.socket, SOL_XDP, XDP_RX_RING, &(int){64}, sizeof(int)) || !load(&bed.bpf) ||
+	if (setsockopt(bed.socket, SOL_XDP, XDP_RX_RING, &(int){64}, sizeof(int)) || fake_clock_install() || !load(&bed.bpf) ||
 	    director_set_config(&bed.maps.tables.director, &config) || !dpdk_side_open(NULL) ||
 	    !shell("ip link set task1 up && ip link set peer1 up && ip route add 203.0.113.12 dev task1 && "
 		   "ip neighbour add 203.0.113.12 lladdr 02:00:00:00:00:12 dev task1 nud permanent"))
 		return -1;
 	node_start(&bed.host, 0, CORPUS_FLOW_BUCKETS);
+	bed.host.env.now_ns = 1000ULL << LB_TICK_SHIFT;
 	bed.host.tables.director = bed.maps.tables.director;
 	bed.host.tables.config->uplink_ifindex = bed.bpf.uplink;
 	for (uint32_t i = 0; i < KNOWN_CLIENTS; i++)
