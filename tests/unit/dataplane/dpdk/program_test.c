@@ -184,6 +184,8 @@ static void answers_wait_until_the_client_is_found(void **state)
 	send_return(client, &sent[0]);
 	assert_returned(&sent[0], there);
 	counted_once(before.sent + 5, before.waited + 4);
+	/* Or the kernel would ask again during a later test. */
+	wire_shell("ip neighbour replace 192.0.2.77 lladdr 02:00:00:00:00:77 dev up0 nud permanent");
 }
 
 static void all_else_is_the_kernels(void **state)
