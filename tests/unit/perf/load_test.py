@@ -20,6 +20,8 @@ from load_servers import CLOSE, RESET, SILENCE, Server, UdpServer, after, ok, st
 BENCH = None
 FAILURES = ("refused", "tls_failed", "broken", "late", "errors", "unasked")
 HUNDRED = ("--rate", 1000, "--seconds", 0.1)  # requests
+# For a connection each. The client gives up a second after the last one was due, and a busy server may need longer.
+HUNDRED_SLOWLY = ("--rate", 50, "--seconds", 2)
 
 
 def load(*options, exits=0):
@@ -62,7 +64,8 @@ class HttpTest(unittest.TestCase):
                 ("early hints", b"HTTP/1.1 103 Hints\r\n\r\n" + ok(), 4), ("until the end", (b"HTTP/1.0 200 OK\r\n\r\nalpha", CLOSE), 100),
                 ("close", b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 6\r\n\r\nalpha\n", 100)):
             with self.subTest(name):
-                row = one(Server(lambda *_, answer=answer: answer), "--id", "body", *HUNDRED, "--connections", 4)
+                pace = HUNDRED_SLOWLY if opened > 4 else HUNDRED
+                row = one(Server(lambda *_, answer=answer: answer), "--id", "body", *pace, "--connections", 4)
                 self.assertEqual((row["backends"], failures(row), row["opened"], row["breaks"]), ({"alpha": 100}, {}, opened, 0))
                 self.assertEqual("the server ended connections" in notes(row), opened > 4)
 
@@ -118,7 +121,7 @@ class HttpTest(unittest.TestCase):
 
     def test_new_connections(self):
         server = Server(lambda connection, *_: ok(b"alpha" if connection % 4 else b"beta"))
-        row = one(server, *HUNDRED, "--id", "x-backend", mode="connections")
+        row = one(server, *HUNDRED_SLOWLY, "--id", "x-backend", mode="connections")
         self.assertEqual((server.connections, row["backends"]), (100, {"alpha": 75, "beta": 25}))
         self.assertEqual(row["share"], {"least": 0.5, "most": 1.5})
 
