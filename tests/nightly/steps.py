@@ -52,7 +52,7 @@ STEPS = [
     Step("rings", f"{UNIT}/test_ring > /dev/null; {UNIT}/test_ring_rebuild > /dev/null", times=200),
     *scripts("cluster-seeds"),
     Step("raft-seeds", "FIRST=$FL_SEED tests/nightly/raft-seeds"),
-    Step("races/all", f"{RACES} --seconds 120 --rounds 100 | grep -v ^passed"),
+    Step("races/all", f"{RACES} --seconds 120 --rounds 100 | grep --line-buffered -v ^passed"),
     Step("races/announce", f"{RACES} --seconds 600 --rounds 200 announce"),
 
     Step("names", "FL_CHANGES=10000 FL_SECONDS=60 FL_CLIENTS=50 tests/e2e/overlay_change_test.py"),
