@@ -36,7 +36,6 @@ OTHER_UPLINKS = (
     "e2e/failover_local_test.ServersOnNodesXdpTest",
     "e2e/forged_handshakes_test.*TcTest",
     "e2e/overlay_test.OverlayByTc",
-    "e2e/overloaded_servers_test.ClusterTcIpv6Test",
     "e2e/own_clients_test.StaticTcTest",
     "e2e/proxy_bursts_test.TcTest",
     *(f"e2e/{name}_test.*TcIpv6Test" for name in ("connection_log", "takeover", "watch")),
@@ -73,16 +72,14 @@ DPDK_AGAIN = (
     "e2e/dpdk_test.OwnDeviceTest",
     "e2e/dpdk_test.OwnDeviceJumboTest",
     "e2e/dpdk_test.OwnDeviceQueuesTest",
-    "e2e/growth_peers_test.ClusterDpdkTest",
     "e2e/ipv6_dpdk_test",
-    "e2e/overloaded_servers_test.ClusterDpdkTest",
     *(f"e2e/proxy_{name}_test.DpdkTest" for name in ("bursts", "differential", "protocol")),
 )
 
 # Benchmarks, and large programs of others: Prometheus, Chromium, databases, HAProxy, tshark.
 TOOLS = (
     "e2e/balancers_test.BalancersTest.test_report",
-    "e2e/balancer_dashboards_test.ClusterTest",
+    "e2e/balancer_dashboards_test",
     "e2e/connections_test.StaticTest.test_haproxy_*",
     "e2e/failing_servers_test.HaproxyTest",
     "e2e/metrics_stack_test.MonitoringTest",
@@ -117,7 +114,8 @@ LONGER = (
         "clock_behind", "expired_certificate", "damaged_certificate", "damaged_record", "log_fails_under_way",
         "lost_certificates", "late_address_of_a_named_uplink", "api_over_tcp_*")),
     "e2e/boot_test.LateAddressTest",  # ManagerTest.test_late_address
-    "e2e/busy_site_test.BusySiteTest.test_table_grows_*",  # growth_test, growth_peers_test.ClusterTest
+    "e2e/boot_test.NoQuorumTest",  # ManagerTest, unit test mesh_journal
+    "e2e/busy_site_test.BusySiteTest.test_table_grows_*",  # growth_test
     "e2e/capacity_test.AgreementTest",  # modes_test.SameFilesTest
     "e2e/capacity_test.ClusterLimitsTest",  # RangesTest
     "e2e/capacity_test.LimitsTest",  # RangesTest
@@ -126,10 +124,11 @@ LONGER = (
     "e2e/check_groups_test.GroupsTest.test_seeded_history_*",  # its other cases
     *(f"e2e/cluster_scenes_test.{name}Test" for name in (  # ForwardFullnatTest, and each scene in static mode
         "BothRoles", "CheckWays", "Ecmp", "FlowEnds", "ForwardDr", "ForwardLocal", "ForwardNat", "Offers", "Pair")),
-    "e2e/connection_log_test.GrowthTest",  # LogTest, growth_peers_test
+    "e2e/connection_log_test.GrowthTest",  # LogTest, growth_test
     "e2e/connection_log_test.CopiesTest",  # LogTest
     "e2e/connection_log_test.LogTest.test_connection_from_before_*",  # its other cases
     "e2e/connection_log_test.LogTest.test_stuck_*",  # test_full_disk_costs_no_connection
+    "e2e/connection_log_test.LogTest.test_errors_has_*",  # its other cases
     "e2e/connections_test.ClusterTest.test_restarting_all_managers_*",  # swarm_test.LoadTest
     "e2e/connections_test.StaticTest.test_adding_backends_*",  # change_test
     "e2e/connections_test.StaticTest.test_connections_from_one_client_port_*",  # test_one_client_port_reaches_a_task_*
@@ -152,9 +151,8 @@ LONGER = (
     "e2e/failing_servers_test.ClusterTest.test_server_returns_although_*",  # unit test outlier
     "e2e/failing_servers_test.StaticTest",  # ClusterTest, unit test director_retry
     "e2e/flow_ends_test.OldFrontendsTest",  # FlowEndsTest
-    "e2e/growth_peers_test.PairTest",  # ClusterTest, unit test growth
-    "e2e/growth_peers_test.ReturnTest",  # upgrade_test
-    "e2e/growth_peers_test.UpgradedClusterTest",  # ClusterTest, upgrade_test
+    "e2e/flow_ends_test.DeadNodeTest",  # FlowEndsTest, site_faults_test
+    "e2e/growth_peers_test",  # growth_test, upgrade_test, unit test growth
     *(f"e2e/faults_test.{name}Test" for name in ("Budget", "Cures", "CuresDpdk", "Naming", "Site", "*Ipv6", "ManyServers")),  # StaticTest, server_views_test
     *(f"e2e/faults_test.StaticTest.test_{name}_*" for name in ("narrow", "random", "seeded", "server", "sound", "tunnel")),  # test_holes
     "e2e/in_force_test",  # site_faults_test
@@ -165,8 +163,7 @@ LONGER = (
     "e2e/localhost_swarm_test",  # localhost_test, own_udp_test
     "e2e/localhost_test.LifeTest.test_daemon_is_killed_*",  # daemon_test.DeathTest
     "e2e/failover_test.BadPeersTest",  # unit tests director_copies and sync_channel
-    "e2e/failover_local_test.ContainersTest.test_servers_behind_dnat_*",  # test_containers_keep_their_connections
-    "e2e/failover_local_test.RoutedContainersTest",  # ContainersTest
+    "e2e/failover_local_test.*ContainersTest",  # ServersOnNodesTest
     "e2e/failover_local_test.ServersOnNodesTest.test_connections_survive_each_*",  # test_successors_own_server_*
     "e2e/failover_local_test.VpnClientsTest",
     "e2e/failover_test.EcmpTest",  # PairTest, unit test director_failover
@@ -179,10 +176,14 @@ LONGER = (
     "e2e/failover_test.PairTest.test_nodes_reboot_*",  # test_holder_loses_power
     "e2e/failover_test.PairTest.test_router_stays_*",  # test_orderly_stop_loses_no_new_connection
     "e2e/failover_test.PairTest.test_server_stays_*",  # unit test director_stale_copies
+    "e2e/failover_test.PairTest.test_standby_reaches_*",  # own_clients_test
+    "e2e/failover_test.TiedFamiliesTest",  # PairTest, unit test election
     "e2e/ipv6_test.Ipv6Test.test_connections_outlive_*",  # real_servers6_test.RestartTest, ipv6_nodes_test
     "e2e/ipv6_views_test",  # unit test show_ipv6
     "e2e/maintenance_test.BackupTest.test_2_*",  # test_1_at_the_same_address
     "e2e/mesh_values_test.DefaultsTest",  # mesh_reference_test
+    "e2e/mesh_reference_test.ReferenceTest.test_schema_and_daemon_*",  # test_reference_and_daemon_have_the_same_keys
+    "e2e/modes_test.LimitsTest",  # SmallTablesTest, capacity_test
     "e2e/mesh_values_test.ValuesTest.test_most_services",  # test_each_bound_is_the_last_good_value
     "e2e/metrics_test.ScaleTest",  # MeshFileTest
     "e2e/mtu_test.MixedSwarmTest",  # MixedTest
@@ -197,47 +198,49 @@ LONGER = (
     "e2e/overlay_change_test",  # overlay_swarm_test, proxies_test
     "e2e/overlay_start_test",  # overlay_swarm_test
     "e2e/overlay_swarm_test.IsolationTest",  # ReachTest, overlay_test
-    "e2e/overloaded_servers_test.*.test_long_*",  # test_slow_server_is_throttled_and_recovers, unit test overload
+    "e2e/overloaded_servers_test",  # unit test overload
     "e2e/own_clients_test.ClusterTest",  # StaticTest
     "e2e/own_ports_test",  # apply_test
     "e2e/rollback_test.InterruptionsTest",  # RollbackTest, unit tests balancer_record and balancer_rollback
     "e2e/rollback_test.FullTransactionTest",  # RollbackTest
-    *(f"e2e/port_shares_test.{name}Test" for name in ("Keepalived", "OldPeer", "PairIpv6", "Steady")),  # ClusterTest
+    "e2e/port_shares_test",  # unit test director_loans_history
     "e2e/proxy_bursts_test.XdpTest.test_nginx_stalls_before_*",  # test_nginx_stalls
     "e2e/proxy_differential_test.XdpTest",  # proxy_protocol_test, unit test director_proxy
+    "e2e/proxy_protocol_test.OffloadsTest",  # XdpTest
+    "e2e/privileges_test.PrivilegesTest.test_a_history_*",  # its other cases
     "e2e/remote_api_test.RemoteApi.test_a_reader_that_stops_*",  # unit test daemon_clients
     "e2e/removal_test.Removal.test_a_node_of_a_cluster",  # maintenance_test.RemovalTest
     "e2e/restart_rings_test",  # swarm_test.LoadTest, boot_test.ManagerTest
     "e2e/run_test.Run.test_ports_in_a_swarm_and_in_none",  # test_ports_at_one_address
     "e2e/scale_test",  # connections_test.ClusterTest
-    "e2e/server_names_test.StaticNamesTest.test_answer_*",  # ClusterNamesTest
+    "e2e/server_names_test.StaticNamesTest",  # ClusterNamesTest
     "e2e/shared_sources_test.BesideTasksTest",  # SharedSourcesTest, servers_to_tasks_test
     "e2e/shared_sources_test.SharedSourcesTest.test_random_*",  # its other cases
     "e2e/shared_sources_test.SharedSourcesTest.test_upgrade_*",  # failover_test.OldPeerTest
     "e2e/commands_test.ClusterTest.test_no_option_*",  # test_examples_as_text_and_json, unit test cli_table
     "e2e/commands_test.ClusterTest.test_one_grammar",  # StaticTest
+    "e2e/commands_test.ClusterTest.test_a_dead_server_*",  # the same in StaticTest
     "e2e/commands_test.StaticTest.test_detach_*",  # small_node_test
     "e2e/commands_test.StaticTest.test_examples_*",  # the same in ClusterTest
     "e2e/commands_test.StaticTest.test_no_option_*",  # test_examples_as_text_and_json, unit test cli_table
     "e2e/shortage_test",  # the unit tests named refused
     "e2e/slow_start_test.ClusterServersTest",  # ServersTest
     "e2e/sources_test.EcmpTest",  # SourcesTest
-    "e2e/survival_test.ClusterSurvivalTest",  # SurvivalTest
-    "e2e/server_names_test.ClusterNamesTest.test_faults_*",  # the same in the other mode
-    "e2e/server_names_test.StaticNamesTest.test_hundred_*",
+    "e2e/survival_test",  # status_test
+    "e2e/server_names_test.ClusterNamesTest.test_faults_*",  # the unit tests of agent/resolver
     "e2e/shared_sources_test.SharedSourcesTest.test_loss_of_*",  # offers_test
     "e2e/slow_start_test.TasksTest",  # ServersTest
     *(f"e2e/status_test.{name}Test" for name in ("Faults", "Healthy", "ManyServers", "StaticPair")),  # StatusTest, server_views_test
-    "e2e/survival_test.SurvivalTest.test_flows_from_*",  # test_each_obstacle_is_named
     "e2e/swarm_secure_test.ExpiredTest",  # SecureTest.test_certificate_expiry_and_ca_rotation
     "e2e/swarm_test.LoadTest.test_a_daemon_that_is_away_*",  # test_killed_daemons_fail_no_request
     "e2e/swarm_test.LoadTest.test_a_worker_that_has_another_*",  # test_killed_daemons_fail_no_request
     "e2e/swarm_test.LoadTest.test_update_and_rollback_*",  # replace_test, proxies_test, conformance_test
     "e2e/swarm_test.NewClusterTest",  # swarm_secure_test
+    "e2e/swarm_test.RefusalTest",  # conformance_test, unit test handlers
     "e2e/sync_key_test",  # site_faults_test, manual_test
     "e2e/systemd_test.Hanging",  # Notify, Failing
-    *(f"e2e/takeover_test.{name}Test" for name in (  # TakeoverTest, DownloadTest, unit test director_proof_history
-        "Cookie", "Ecmp", "Firewall", "HalfClosed", "Listening", "OtherForwarding", "Unfinished", "VanishedClient")),
+    *(f"e2e/takeover_test.{name}Test" for name in (  # TakeoverTest, unit test director_proof_history
+        "Cookie", "Download", "Ecmp", "Firewall", "HalfClosed", "Listening", "OtherForwarding", "Unfinished", "VanishedClient")),
     "e2e/udp_sender_test",  # localhost_test.LifeTest
     "e2e/upgrade_test.ServersInClusterTest",  # unit test mesh_balancing
     "e2e/upgrade_test.UpgradeTest.test_servers_beside_tasks",  # test_servers, test_cluster
