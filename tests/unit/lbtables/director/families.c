@@ -334,14 +334,20 @@ static uint32_t judge_too_big(const uint8_t *ip, struct ends e)
 	return get32(icmp + 4);
 }
 
-/* How much longer the packets of one direction become (RFC 7915 sections 4.2 and 5.2). UDP leaves room for a fragment header. */
+/* How much longer a whole packet of one direction becomes (RFC 7915 sections 4.2 and 5.2). */
 static int growth(const struct flow *f, bool request)
 {
 	if (is_ipv4(f->client.from) == is_ipv4(f->server.from))
 		return 0;
 	if (!is_ipv4(sent_by(f, request).from))
 		return -20;
-	return f->flags ? 20 : 28;
+	return 20;
+}
+
+/* What an error takes off the MTU. A sender of UDP will make fragments of that size, which get a fragment header. */
+static int reserve(const struct flow *f, bool request)
+{
+	return growth(f, request) > 0 && !f->flags ? 20 + 8 : growth(f, request);
 }
 
 /* The error travels in that direction, and is about a packet of the other one. */
@@ -351,13 +357,14 @@ static void exchange_error(struct history *h, const struct flow *f, bool request
 
 	families_build(&about, received(f, !request), f->flags, 1400);
 	build_too_big(&p, &about, ROUTER_MTU);
-	BED_CHECK((int)judge_too_big(pass(h, f, &p, request), received(f, request)) == ROUTER_MTU - growth(f, !request));
+	BED_CHECK((int)judge_too_big(pass(h, f, &p, request), received(f, request)) == ROUTER_MTU - reserve(f, !request));
 }
 
 /* The longest packet passes, and one more byte is answered. */
 static void exchange_longest(struct history *h, const struct flow *f, bool request, uint32_t mtu)
 {
-	const uint32_t limit = (uint32_t)((int)mtu - growth(f, request)) - (request ? tunnel_length(h, f) : 0);
+	const int room = (int)(mtu - (request ? tunnel_length(h, f) : 0));
+	const uint32_t limit = (uint32_t)(room - growth(f, request));
 	const uint16_t payload = (uint16_t)(limit - (is_ipv4(sent_by(f, request).from) ? 20 : 40) - (f->flags ? 20 : 8));
 	struct packet p;
 
@@ -365,7 +372,7 @@ static void exchange_longest(struct history *h, const struct flow *f, bool reque
 	judge(pass(h, f, &p, request), received(f, request), f->flags, payload);
 	families_build(&p, sent_by(f, request), f->flags, payload + 1);
 	BED_CHECK(families_send(h->bed, &p, false).action == LB_DIRECT_ICMP);
-	BED_CHECK(judge_too_big(packet_at(&p, 14), ends_reverse(sent_by(f, request))) == limit);
+	BED_CHECK((int)judge_too_big(packet_at(&p, 14), ends_reverse(sent_by(f, request))) == room - reserve(f, request));
 }
 
 static void learn_tunnel_mtu(struct history *h, const struct flow *f)

@@ -147,7 +147,7 @@ static void expect_needs_fragmenting(const struct talk *t, uint32_t mtu)
 	assert_memory_equal(ip + 28, packet_at(&about, 14), 20 + 4);
 }
 
-/* An IPv4 task must leave room for the longer header, and with UDP for a fragment header (RFC 7915 section 4). */
+/* An IPv4 task must leave room for the longer header (RFC 7915 section 4). For UDP the error also allows for a fragment header. */
 static void test_task_is_told_too_big(void **state)
 {
 	(void)state;
@@ -161,14 +161,14 @@ static void test_task_is_told_too_big(void **state)
 		send_frame(TASK1, task_reply(&t));
 		expect_error(TASK1, false, task_reply(&t), ERROR6_TOO_BIG, 0, NODE_INNER_MTU);
 		for (uint32_t entry = 0; entry < 2; entry++) {
-			const uint32_t mtu = (entry ? NODE_INNER_MTU : NODE_MTU) - spare;
+			const uint32_t mtu = entry ? NODE_INNER_MTU : NODE_MTU;
 
 			t = open_talk(TRANSLATED, proto, entry);
 			t.spec.payload = payload_for(&t, mtu);
 			assert_reply_passes(&t);
 			t.spec.payload++;
 			send_frame(TASK2, task_reply(&t));
-			expect_needs_fragmenting(&t, mtu - 20);
+			expect_needs_fragmenting(&t, mtu - 20 - spare);
 		}
 	}
 }
