@@ -38,13 +38,26 @@ int claims_take(struct claims *claims, struct range_set *set, range_value first,
 	return 0;
 }
 
-bool claims_have(const struct claims *claims, const struct range_set *set, range_value first)
+static int compare_claims(const void *left, const void *right)
 {
-	for (size_t i = 0; i < claims->count; i++) {
-		if (claims->items[i].set == set && claims->items[i].first == first)
-			return true;
-	}
-	return false;
+	const struct claim *a = left, *b = right;
+
+	if (a->set != b->set)
+		return (uintptr_t)a->set < (uintptr_t)b->set ? -1 : 1;
+	return (a->first > b->first) - (a->first < b->first);
+}
+
+void claims_sort(struct claims *claims)
+{
+	if (claims->count)
+		qsort(claims->items, claims->count, sizeof(*claims->items), compare_claims);
+}
+
+bool claims_have(const struct claims *claims, struct range_set *set, range_value first)
+{
+	const struct claim key = {.set = set, .first = first};
+
+	return claims->count && bsearch(&key, claims->items, claims->count, sizeof(key), compare_claims);
 }
 
 void claims_give(struct claims *claims)

@@ -26,22 +26,46 @@ static bool is_same_port(const Fl__PortConfig *a, const Fl__PortConfig *b)
 
 /* --- Conflicts --- */
 
-/* A service's port that stands in the way of one; NULL: none. Two of host mode do not: which nodes
+/* The ports that a service asks for, in the order of compare_ports. Ranges make thousands of them. */
+struct asked_ports {
+	const Fl__PortConfig **sorted;
+	size_t count;
+};
+
+static int compare_ports(const void *left, const void *right)
+{
+	const Fl__PortConfig *a = *(const Fl__PortConfig *const *)left;
+	const Fl__PortConfig *b = *(const Fl__PortConfig *const *)right;
+
+	if (a->protocol != b->protocol)
+		return a->protocol < b->protocol ? -1 : 1;
+	return (a->published_port > b->published_port) - (a->published_port < b->published_port);
+}
+
+/* The asked port with the same number and protocol, or NULL. */
+static const Fl__PortConfig *find_asked(const struct asked_ports *asked, const Fl__PortConfig *port)
+{
+	const Fl__PortConfig **found = bsearch(&port, asked->sorted, asked->count, sizeof(*asked->sorted), compare_ports);
+
+	return found && port->published_port ? *found : NULL;
+}
+
+/* A service's port that stands in the way of an asked one; NULL: none. Two of host mode do not: which nodes
  * they meet on is the scheduler's business. apart: the two services have different addresses. */
-static const Fl__PortConfig *in_the_way(const Fl__PortConfig *port, Fl__PortConfig *const *others,
-					size_t count, bool apart)
+static const Fl__PortConfig *in_the_way(const struct asked_ports *asked, Fl__PortConfig *const *others, size_t count, bool apart)
 {
 	for (size_t i = 0; i < count; i++) {
-		const int ingress = is_ingress(port) + is_ingress(others[i]);
+		const Fl__PortConfig *port = find_asked(asked, others[i]);
+		const int ingress = port ? is_ingress(port) + is_ingress(others[i]) : 0;
 
-		if (is_same_port(port, others[i]) && (ingress == 1 || (ingress == 2 && !apart)))
+		if (ingress == 1 || (ingress == 2 && !apart))
 			return others[i];
 	}
 	return NULL;
 }
 
-/* wanted: the addresses that the port is to have; NULL: the number must be free at all of them. */
-static const Fl__PortConfig *in_the_way_of_service(const Fl__PortConfig *port, const struct balancing *wanted,
+/* wanted: the addresses that the ports are to have; NULL: the numbers must be free at all of them. */
+static const Fl__PortConfig *in_the_way_of_service(const struct asked_ports *asked, const struct balancing *wanted,
 						   const Fl__Service *service)
 {
 	const Fl__EndpointSpec *spec = service->spec ? service->spec->endpoint_spec : NULL;
@@ -49,15 +73,13 @@ static const Fl__PortConfig *in_the_way_of_service(const Fl__PortConfig *port, c
 	const Fl__PortConfig *found = NULL;
 	struct balancing its;
 
-	if (spec && in_the_way(port, spec->ports, spec->n_ports, false)) {
+	if (spec && in_the_way(asked, spec->ports, spec->n_ports, false)) {
 		its = service_balancing(service->spec);
-		found = in_the_way(port, spec->ports, spec->n_ports,
-				   wanted && !balancing_addresses_collide(wanted, &its));
+		found = in_the_way(asked, spec->ports, spec->n_ports, wanted && !balancing_addresses_collide(wanted, &its));
 	}
-	if (!found && endpoint && in_the_way(port, endpoint->ports, endpoint->n_ports, false)) {
+	if (!found && endpoint && in_the_way(asked, endpoint->ports, endpoint->n_ports, false)) {
 		its = service_balancing_in_force(service);
-		found = in_the_way(port, endpoint->ports, endpoint->n_ports,
-				   wanted && !balancing_addresses_collide(wanted, &its));
+		found = in_the_way(asked, endpoint->ports, endpoint->n_ports, wanted && !balancing_addresses_collide(wanted, &its));
 	}
 	return found;
 }
@@ -71,42 +93,56 @@ static int complain(const Fl__PortConfig *port, const Fl__Service *service, int 
 	    service->id, is_ingress(port) ? "an ingress port" : "a host-published port");
 }
 
-int allocator_check_ports(const struct store_view *view, const char *service_id,
-			  const Fl__ServiceSpec *service_spec, struct error *error)
+static int check_asked(const struct store_view *view, const char *service_id, const struct asked_ports *asked,
+		       const struct balancing *wanted, struct error *error)
 {
-	const Fl__EndpointSpec *spec = service_spec->endpoint_spec;
-	const struct balancing wanted = service_balancing(service_spec);
 	struct store_iterator services;
 	const Fl__Service *service;
 
-	if (!spec || !spec->n_ports)
-		return 0;
 	store_iterate(view, STORE_SERVICE, &services);
 	while ((service = store_next(&services))) {
+		const Fl__PortConfig *other;
+
 		if (service_id && !strcmp(service_id, service->id))
 			continue;
-		for (size_t i = 0; i < spec->n_ports; i++) {
-			const Fl__PortConfig *other =
-			    in_the_way_of_service(spec->ports[i], &wanted, service);
-
-			if (other)
-				return complain(other, service, -EEXIST, error);
-		}
+		other = in_the_way_of_service(asked, wanted, service);
+		if (other)
+			return complain(other, service, -EEXIST, error);
 	}
 	return 0;
+}
+
+int allocator_check_ports(const struct store_view *view, const char *service_id, const Fl__ServiceSpec *service_spec,
+			  struct error *error)
+{
+	const Fl__EndpointSpec *spec = service_spec->endpoint_spec;
+	const struct balancing wanted = service_balancing(service_spec);
+	struct asked_ports asked;
+	int rc;
+
+	if (!spec || !spec->n_ports)
+		return 0;
+	asked = (struct asked_ports){calloc(spec->n_ports, sizeof(*asked.sorted)), spec->n_ports};
+	if (!asked.sorted)
+		return error_set(error, -ENOMEM, "out of memory");
+	for (size_t i = 0; i < asked.count; i++)
+		asked.sorted[i] = spec->ports[i];
+	qsort(asked.sorted, asked.count, sizeof(*asked.sorted), compare_ports);
+	rc = check_asked(view, service_id, &asked, &wanted, error);
+	free(asked.sorted);
+	return rc;
 }
 
 static const Fl__Service *blocking_service(const struct allocator *allocator, const char *id,
 					   const Fl__PortConfig *port, const struct balancing *wanted,
 					   const Fl__PortConfig **other)
 {
+	const struct asked_ports asked = {&port, 1};
 	const struct allocation *service;
 	size_t slot = 0;
 
 	while ((service = id_map_next(&allocator->objects[ALLOCATION_SERVICES], &slot))) {
-		*other = strcmp(service->id, id) != 0
-			     ? in_the_way_of_service(port, wanted, service_of(service))
-			     : NULL;
+		*other = strcmp(service->id, id) != 0 ? in_the_way_of_service(&asked, wanted, service_of(service)) : NULL;
 		if (*other)
 			return service_of(service);
 	}
@@ -221,11 +257,9 @@ static int take_number(struct allocator *allocator, const struct allocation *ser
 			   port->published_port);
 }
 
-static int allocate_one(struct allocator *allocator, const struct allocation *service,
-			Fl__PortConfig *ports, size_t at, struct claims *claims,
-			struct error *error)
+static int allocate_one(struct allocator *allocator, const struct allocation *service, const struct balancing *wanted,
+			Fl__PortConfig *ports, size_t at, struct claims *claims, struct error *error)
 {
-	const struct balancing wanted = service_balancing(service_of(service)->spec);
 	Fl__PortConfig *port = &ports[at];
 
 	if (!is_ingress(port))
@@ -234,26 +268,27 @@ static int allocate_one(struct allocator *allocator, const struct allocation *se
 		port->published_port = earlier_number(service_of(service), ports, at);
 		port->has_published_port = true;
 	}
-	if (!port->published_port && choose_number(allocator, service->id, &wanted, port))
+	if (!port->published_port && choose_number(allocator, service->id, wanted, port))
 		return error_set(error, -EINVAL,
 				   "no port is left in %d-%d to publish port %u on",
 				   ALLOCATOR_PORT_FIRST, ALLOCATOR_PORT_LAST, port->target_port);
-	return take_number(allocator, service, &wanted, port, claims, error);
+	return take_number(allocator, service, wanted, port, claims, error);
 }
 
-int ports_allocate(struct allocator *allocator, const struct allocation *service,
-		   const Fl__EndpointSpec *spec, Fl__PortConfig *ports, struct claims *claims,
-		   struct error *error)
+int ports_allocate(struct allocator *allocator, struct allocation *service, const Fl__EndpointSpec *spec, Fl__PortConfig *ports,
+		   struct claims *claims, struct error *error)
 {
+	const struct balancing wanted = service_balancing(service_of(service)->spec);
 	int rc = 0;
 
+	claims_sort(&service->claims);
 	for (size_t i = 0; i < spec->n_ports; i++)
 		ports[i] = *spec->ports[i];
 	/* Those with a number first: what is chosen must not be one of them. */
 	for (int chosen = 0; chosen < 2; chosen++) {
 		for (size_t i = 0; !rc && i < spec->n_ports; i++) {
 			if (chosen == !spec->ports[i]->published_port)
-				rc = allocate_one(allocator, service, ports, i, claims, error);
+				rc = allocate_one(allocator, service, &wanted, ports, i, claims, error);
 		}
 	}
 	return rc;

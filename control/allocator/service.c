@@ -218,9 +218,8 @@ static void free_draft(struct draft *draft)
 	free(draft->ip_list);
 }
 
-static int choose(struct allocator *allocator, const struct allocation *service,
-		  const struct wanted *wanted, struct draft *draft, struct claims *claims,
-		  struct error *error)
+static int choose(struct allocator *allocator, struct allocation *service, const struct wanted *wanted, struct draft *draft,
+		  struct claims *claims, struct error *error)
 {
 	const Fl__EndpointSpec *spec = endpoint_spec_of(service_of(service));
 	int rc = make_draft(draft, spec->n_ports, wanted->count);

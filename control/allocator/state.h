@@ -82,7 +82,9 @@ static inline char *text_field(const char *text)
 /* Takes, and writes it down. -EEXIST, -ENOMEM: nothing is taken. */
 int claims_take(struct claims *claims, struct range_set *set, range_value first, range_value last,
 		struct allocation *network);
-bool claims_have(const struct claims *claims, const struct range_set *set, range_value first);
+void claims_sort(struct claims *claims);
+/* Call claims_sort first. */
+bool claims_have(const struct claims *claims, struct range_set *set, range_value first);
 /* Gives all back. */
 void claims_give(struct claims *claims);
 /* The same of what nobody has seen: addresses need no rest. */
@@ -180,9 +182,8 @@ int service_allocate(struct allocator *allocator, struct allocation *service,
 
 /* Ports of a service's endpoint, into ports, of as many as the spec has; claims: those it did not
  * have. -EINVAL: *problem. -ENOMEM. */
-int ports_allocate(struct allocator *allocator, const struct allocation *service,
-		   const Fl__EndpointSpec *spec, Fl__PortConfig *ports, struct claims *claims,
-		   struct error *error);
+int ports_allocate(struct allocator *allocator, struct allocation *service, const Fl__EndpointSpec *spec, Fl__PortConfig *ports,
+		   struct claims *claims, struct error *error);
 int ports_take(struct allocator *allocator, struct allocation *service);
 
 /* --- task.c --- */

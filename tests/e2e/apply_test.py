@@ -10,7 +10,7 @@ from balancers import Cluster
 from failover import FRONT, SOURCES
 from premises import QUICK_CHECK, WAIT_S, body_of
 from support import wait_for
-from lab import manual
+from lab import loop_watch, manual
 from lab.connections import Connections
 from lab.members import STATIC_KEYS
 from lab.servers import HTTP, LINES
@@ -56,6 +56,9 @@ class CommandsTest(Cluster, unittest.TestCase):
         self.apply(**mesh)
         self.assertEqual(self.export(), mesh)
         self.assertEqual(self.run_on(None, "apply", "--dry-run", "--prune", "-f", "-", input=self.node.fairlead("export")).stdout, "no difference\n")
+        # The lab forgives one long callback. The allocator's would come with each wide range.
+        for host in self.lab.hosts:
+            self.assertNotIn("ports_allocate", "".join(loop_watch.findings(host.engine.log_path)))
 
     def test_files_of_the_manual_come_back(self):
         """A file with namespaces, or with a key that describes one node, is static mode's: server_names_test has those."""

@@ -375,14 +375,11 @@ static void test_port_conflicts(void **unused)
 		const char *why; /* NULL: fine */
 	} cases[] = {
 	    {"8000:80", "port '8000' is already in use by service 'web' (gb4p) as an ingress port"},
-	    {"1:1,8000:9",
-	     "port '8000' is already in use by service 'web' (gb4p) as an ingress port"},
-	    {"h8000:80",
-	     "port '8000' is already in use by service 'web' (gb4p) as an ingress port"},
-	    {"8005:80",
-	     "port '8005' is already in use by service 'hp' (ftue) as a host-published port"},
-	    {"30000:80",
-	     "port '30000' is already in use by service 'dyn' (dyn1) as an ingress port"},
+	    {"1:1,8000:9", "port '8000' is already in use by service 'web' (gb4p) as an ingress port"},
+	    {"8000:9,u7:7,3:3,2:2,1:1", "port '8000' is already in use by service 'web' (gb4p) as an ingress port"},
+	    {"h8000:80", "port '8000' is already in use by service 'web' (gb4p) as an ingress port"},
+	    {"8005:80", "port '8005' is already in use by service 'hp' (ftue) as a host-published port"},
+	    {"30000:80", "port '30000' is already in use by service 'dyn' (dyn1) as an ingress port"},
 	    {"h8005:80", NULL}, /* on different nodes they get along */
 	    {"u8000:80", NULL},
 	    {":80", NULL},
