@@ -76,6 +76,16 @@ static void note_stale_socket(const struct cluster *c, struct client *sender, co
 		sender->misled_at = c->now;
 }
 
+/* Is f a reset for another socket, which has reached s, the open socket of an earlier connection? */
+static bool is_misled_reset(const struct client *sender, const struct socket *s, const struct frame *f)
+{
+	const struct segment segment = segment_of(frame_ip(f));
+
+	if (s->label.serial == f->label.serial || s->tcp.state != TCP_OPEN || !tuple_equal(s->dialed, sender->tuple))
+		return false;
+	return (segment.flags & TCP_RST) && segment.seq != s->tcp.rcv_nxt;
+}
+
 /* Sequence numbers would hide nearly every mix-up, so arriving at the wrong socket is the fault. */
 void check_arrival_at_socket(struct cluster *c, const struct task *t, const struct socket *s, const struct frame *f)
 {
@@ -84,6 +94,8 @@ void check_arrival_at_socket(struct cluster *c, const struct task *t, const stru
 
 	if (sender->label.serial == f->label.serial && t->serial != sender->task)
 		note_stale_socket(c, sender, s, f);
+	if (sender->label.serial == f->label.serial && is_misled_reset(sender, s, f))
+		sender->reset_misled_at = c->now;
 	if (s->forgotten && s->label.serial == sender->label.serial && s->tcp.state == TCP_SYN_RECEIVED &&
 	    !client_of_socket(c, t, s))
 		sender->met_evicted_at = c->now;
@@ -184,6 +196,9 @@ static enum limit limit_behind(struct cluster *c, const struct client *client, e
 	const struct socket *s = client_socket(c, client);
 
 	if (fault != FAULT_NOT_OPENED && c->now - client->misled_at < PATIENCE_TICKS / 2)
+		return LIMIT_STALE_SOCKET;
+	/* The connection that stalled so has left a request socket. Only a reset could free its port for the next. */
+	if (fault == FAULT_NOT_OPENED && c->now - client->reset_misled_at < PATIENCE_TICKS / 2)
 		return LIMIT_STALE_SOCKET;
 	if (fault == FAULT_NOT_RESET && (has_stale_socket(c, client) || may_search_from_down_node(c, client)))
 		return LIMIT_RESET_DELAYED;

@@ -18,12 +18,13 @@ struct client {
 	struct label label;
 	struct tcp tcp;
 	uint32_t service;
-	uint32_t task;           /* serial of the task whose SYN-ACK it accepted */
-	uint32_t met_evicted_at; /* or a second request socket of its own, whose flow was evicted */
-	bool met_time_wait;      /* a socket in TIME-WAIT got one of its SYNs */
-	uint32_t pause;          /* mean ticks between two actions */
-	uint32_t misled_at;      /* tick at which a stale socket of the same tuple last got its segment */
-	bool vanished;           /* it answers nothing, until it connects again */
+	uint32_t task;            /* serial of the task whose SYN-ACK it accepted */
+	uint32_t met_evicted_at;  /* or a second request socket of its own, whose flow was evicted */
+	bool met_time_wait;       /* a socket in TIME-WAIT got one of its SYNs */
+	uint32_t pause;           /* mean ticks between two actions */
+	uint32_t misled_at;       /* tick at which a stale socket of the same tuple last got its segment */
+	uint32_t reset_misled_at; /* and one of its resets */
+	bool vanished;            /* it answers nothing, until it connects again */
 };
 
 /* The task's end of a client's connection, if that is still open; else NULL. */
