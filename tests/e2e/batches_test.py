@@ -12,12 +12,12 @@ import random
 import socket
 import unittest
 
-from support import any_address, checksum_errors, make_socket, reasons, start_lab
+from support import MAY_FRAGMENT, any_address, checksum_errors, make_socket, reasons, start_lab
 from lab.servers import Farm, service
 
 TASK, SERVER4, SERVER6, TARGET = 8001, 8002, 8003, 53
 BOTH = ["ipv4", "ipv6"]
-UDP_SEGMENT, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT, SO_RCVBUFFORCE = 103, 10, 5, 33
+UDP_SEGMENT, SO_RCVBUFFORCE = 103, 33
 DNS_BYTES = 1232          # the longest datagram that passes any IPv6 path whole
 LINK_BYTES = 1500 - 28    # the longest that an IPv4 link carries
 TUNNEL_BYTES = 1450 - 28  # and a task's link
@@ -49,7 +49,7 @@ class BatchesTest(unittest.TestCase):
         """The last datagram of a batch may be shorter."""
         datagrams = [random.randbytes(length) for length in [size] * count + [100]]
         receiver.setsockopt(socket.SOL_SOCKET, SO_RCVBUFFORCE, 1 << 20)
-        sender.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT)
+        sender.setsockopt(*MAY_FRAGMENT)
         sender.setsockopt(socket.IPPROTO_UDP, UDP_SEGMENT, size)
         sender.send(b"".join(datagrams))
         self.assertCountEqual([receiver.recv(65535) for _ in datagrams], datagrams)

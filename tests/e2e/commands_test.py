@@ -14,8 +14,8 @@ import tempfile
 import unittest
 
 from arrivals import Arrivals
-from failing_servers_test import ClusterExample, Example
 from premises import WAIT_S
+from readme_examples import ClusterExample, Example
 from support import wait_for
 from lab.commands import balancer_commands
 from lab.manual import ROOT

@@ -18,11 +18,12 @@ import time
 import unittest
 
 from dpdk_test import needs_dpdk
-from failing_servers_test import IS_LONG, ClusterExample
+from failing_servers_test import IS_LONG
 from failover import VIP, Balancers
 from growth_peers_test import has_full_table
 from growth_test import FIRST_ENTRIES
 from premises import WAIT_S
+from readme_examples import ClusterExample
 from support import Http, connect, make_socket, wait_for
 from lab.forger import Forger
 from lab.machine import endpoint, twin

@@ -10,10 +10,10 @@ import json
 import signal
 import unittest
 
-from failing_servers_test import ClusterExample, Example
 from failover import Balancers
 from knocking import Knocking
 from premises import WAIT_S
+from readme_examples import ClusterExample, Example
 from support import make_socket, reasons, wait_for
 from lab import releases
 from lab.machine import twin

@@ -16,9 +16,9 @@ import unittest
 
 from arrivals import Arrivals
 from dpdk_test import needs_dpdk
-from failing_servers_test import ClusterExample, Example
 from failover import Balancers
 from premises import WAIT_S, body_of
+from readme_examples import ClusterExample, Example
 from support import Http, wait_for
 from lab import switch
 from lab.announced import announced

@@ -13,7 +13,7 @@ import random
 import socket
 import unittest
 
-from support import (Http, ask_udp, checksum_errors, connect, file_digest, make_socket, reasons, send_until_answered,
+from support import (MAY_FRAGMENT, Http, ask_udp, checksum_errors, connect, file_digest, make_socket, reasons, send_until_answered,
                      start_lab, wait_for)
 from lab.lab import UPLINK
 from lab.machine import endpoint, twin
@@ -23,7 +23,6 @@ BOTH = ["ipv4", "ipv6"]
 NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY, NAMES6, NAMES4, STICKY, GUARDED6, GUARDED4 = range(8001, 8013)
 PSEUDO = ipaddress.ip_network("240.0.0.0/6")
 TCP_REPAIR = 19
-IP_MTU_DISCOVER, IP_PMTUDISC_OMIT = 10, 5
 VIP = twin("192.0.2.10")
 
 
@@ -151,7 +150,7 @@ class Ipv6Test(unittest.TestCase):
         """As a DNS server sends them, which heeds no error. None is repeated."""
         self.narrow()
         with make_socket(self.web4, socket.SOCK_DGRAM, 53) as server:
-            server.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT)
+            server.setsockopt(*MAY_FRAGMENT)
             for host in self.lab.hosts:
                 with make_socket(self.client, socket.SOCK_DGRAM, address="::") as asking:
                     asking.sendto(b"?", (host.ip6, NAMES4))

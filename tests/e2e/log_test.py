@@ -5,9 +5,9 @@ import collections
 import re
 import unittest
 
-from failing_servers_test import ClusterExample, Example
 from failover import METRICS, Balancers
 from premises import WAIT_S
+from readme_examples import ClusterExample, Example
 from support import wait_for
 from lab.lab import KEY
 from lab.members import START_S

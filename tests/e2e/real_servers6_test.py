@@ -7,7 +7,7 @@ tests/nightly/servers plays them by tc too. Classes run in the order of their na
 import socket
 import unittest
 
-from support import Http, any_address, make_socket, wait_for
+from support import MAY_FRAGMENT, Http, any_address, make_socket, wait_for
 from lab.machine import endpoint, twin
 from lab.servers import HTTP, VIP, VIP6, Programs, service
 from real_servers6 import CLOSED, WAIT_S, Forwarding, Scene
@@ -15,7 +15,6 @@ from real_servers6 import CLOSED, WAIT_S, Forwarding, Scene
 CHECK = {"type": "http", "interval": "1m", "timeout": "1m"}  # the first result decides
 DNS_BYTES = 1232  # the longest datagram that passes any IPv6 path whole
 IPV6_AND_UDP_BYTES = 40 + 8
-IP_MTU_DISCOVER, IP_PMTUDISC_OMIT = 10, 5
 
 
 class Translation(Forwarding):
@@ -37,7 +36,7 @@ class Translation(Forwarding):
     def test_only_datagrams_beyond_the_size_of_dns_are_fragmented(self):
         """The IPv4 end sends without DF, as DNS servers do."""
         sender, receiver, machine = self.open_udp_flow()
-        sender.setsockopt(socket.IPPROTO_IP, IP_MTU_DISCOVER, IP_PMTUDISC_OMIT)
+        sender.setsockopt(*MAY_FRAGMENT)
 
         def count_fragments():
             return int(machine.output("grep Ip6ReasmReqds /proc/net/snmp6").split()[1])

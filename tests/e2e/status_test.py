@@ -18,8 +18,8 @@ import time
 import unittest
 
 from arrivals import Arrivals
-from failing_servers_test import ClusterExample, Example
 from premises import WAIT_S
+from readme_examples import ClusterExample, Example
 from support import connect, make_socket, wait_for
 from lab.announced import wait_holder
 from lab.browser import Browser

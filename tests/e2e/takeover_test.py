@@ -12,9 +12,9 @@ import time
 import unittest
 
 from dpdk_test import needs_dpdk
-from failing_servers_test import ClusterExample
 from failover import VIP, Balancers, Ecmp
 from premises import WAIT_S
+from readme_examples import ClusterExample
 from support import connect, reasons, wait_for
 from lab import switch
 from lab.machine import twin

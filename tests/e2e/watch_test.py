@@ -9,8 +9,8 @@ import unittest
 
 from arrivals import Arrivals
 from dpdk_test import needs_dpdk
-from failing_servers_test import ClusterExample
 from premises import WAIT_S
+from readme_examples import ClusterExample
 from support import make_socket, wait_for
 from lab.machine import endpoint, twin
 from lab.tools import BUILD, program
