@@ -10,6 +10,7 @@ import json
 import re
 import urllib.parse
 
+from kernels.guest import INTERPRETER, processor
 from lab.load import Load
 
 from .. import package
@@ -21,6 +22,8 @@ REPLICAS = 3  # after the page
 WANTED = urllib.parse.quote(json.dumps({"service": ["web"], "desired-state": ["running"]}))
 UPLOAD = bytes(range(256)) * 40960  # 10 MB
 MESH_S_MAX = 900  # the BPF verifier needs minutes of an interpreted CPU
+# Such a guest stands still for seconds, and several managers lose their leader after half a second.
+IS_INTERPRETED = processor() == INTERPRETER
 
 
 class Cluster:
@@ -82,8 +85,14 @@ class Cluster:
             stage.wait(lambda: third.engine.get("/info")["DriverStatus"], "host3 has its routing mesh", third.engine.log)
             self.wait_nodes()
 
+        def promoted(_):
+            self.wait_nodes(managers=3)
+            if IS_INTERPRETED:
+                stage.wait(lambda: stage.type(first, "docker node demote host2 host3  # for interpreted CPUs"), "host1 is the only manager")
+                self.wait_nodes()
+
         def demoted(_):
-            self.wait_nodes(managers=2)
+            self.wait_nodes(managers=1 if IS_INTERPRETED else 2)
             stage.wait(lambda: not third.engine.get("/info")["Swarm"]["ControlAvailable"], "host3 is a worker")
 
         def removed(_):
@@ -94,7 +103,7 @@ class Cluster:
         count = page.follow({
             ("Create a cluster", 0): founded,
             ("Create a cluster", 1): joined,
-            ("Create a cluster", 2): lambda _: self.wait_nodes(managers=3),
+            ("Create a cluster", 2): promoted,
             ("Run a service", 0): lambda _: self.wait_answers(*self.guests),
             ("Run a service", 1): lambda _: self.load.ask(*(f"{guest.ip}:{WEB}" for guest in self.guests)),
             ("Scale, update and roll back", 0): lambda _: stage.judge_load("scale, update and roll back", self.load),
