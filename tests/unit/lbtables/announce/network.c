@@ -113,6 +113,8 @@ static bool neighbour_receive(int station, uint8_t *frame)
 	const int own = station == FOREIGN ? FIRST_ADDRESS : station;
 	const int from = frame[LB_ETH_SOURCE + 5];
 
+	if (lb_load16(frame + LB_ETH_TYPE) == LB_ETHERTYPE_MESSAGE_BE)
+		return false;
 	if (station == ROUTER && plain.sender >= FIRST_ADDRESS && !(plain.is_gratuitous && site.plan.ignores_gratuitous_arp))
 		site.router_cache[plain.sender - FIRST_ADDRESS] = from;
 	if (!plain.is_request || plain.is_gratuitous || plain.target != own)
