@@ -53,7 +53,7 @@ STEPS = [
     *scripts("cluster-seeds"),
     Step("raft-seeds", "FIRST=$FL_SEED tests/nightly/raft-seeds"),
     Step("races/all", f"{RACES} --seconds 120 --rounds 100 | grep --line-buffered -v ^passed"),
-    Step("races/announce", f"{RACES} --seconds 600 --rounds 200 announce"),
+    Step("races/election", f"{RACES} --seconds 600 --rounds 200 election"),
 
     Step("names", "FL_CHANGES=10000 FL_SECONDS=60 FL_CLIENTS=50 tests/e2e/overlay_change_test.py"),
     Step("no-reply", "FL_LONG=1 FL_ALONE=1 tests/e2e/no_reply_test.py NoReplyTest"),
