@@ -48,11 +48,12 @@ struct election_holder {
 };
 
 struct election_standby {
-	uint64_t heard_ms;     /* the last frame of a holder or a foreign machine, as of the last tick */
-	uint64_t vouched_ms;   /* when another standby last heard the holder */
-	uint64_t missed_ms;    /* when another one last missed it */
-	uint64_t outbid_ms;    /* the last bid that beat this node's */
-	uint64_t outranked_ms; /* since when this node outranks the holder; 0: it does not */
+	uint64_t heard_ms;        /* the last frame of a holder or a foreign machine, as of the last tick */
+	uint64_t vouched_ms;      /* when another standby last heard the holder */
+	uint64_t missed_ms;       /* when another one last missed it */
+	uint64_t holder_asked_ms; /* the holder's last message without a claim */
+	uint64_t outbid_ms;       /* the last bid that beat this node's */
+	uint64_t outranked_ms;    /* since when this node outranks the holder; 0: it does not */
 	uint32_t silent_ticks, outranking_ticks, bidding_ticks;
 	uint32_t apart_ticks; /* of outranking a holder while another node has the other tied addresses */
 	uint32_t rounds;      /* in which a witness answered and the holder did not */

@@ -66,6 +66,8 @@ static void hear_about(struct election *e, const struct lb_announced *entry, con
 	struct election_standby *s = &ADDRESS_OF(e, entry)->standby;
 	const struct lb_query *query = &heard->query;
 
+	if (heard->mac == entry->holder_mac)
+		s->holder_asked_ms = heard->at_ms;
 	if (query->holder_age_ms < OVERDUE_MS && heard->at_ms - query->holder_age_ms > s->vouched_ms)
 		s->vouched_ms = heard->at_ms - query->holder_age_ms;
 	if (query->flags & LB_QUERY_BIDS) {

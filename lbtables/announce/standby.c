@@ -332,12 +332,17 @@ static bool is_round_confirmed(const struct election *e, const struct lb_announc
 	return is_vacant(e, entry) && witness_count_missing(link, e->now_ms) >= e->facts.node_count;
 }
 
-/* Foreign machines and nodes of earlier releases answer only these. */
+/*
+ * Foreign machines and nodes of earlier releases answer only these. A holder that has stopped claiming (rule 6) is spared:
+ * it gets the queries, and already sends nearly as much ARP as a switch allows.
+ */
 static bool is_arp_probe_due(const struct election *e, const struct lb_announced *entry)
 {
 	const struct election_address *a = ADDRESS_OF(e, entry);
 	const bool has_just_fallen_silent = a->standby.silent_ticks < ARP_PROBES && !is_vacant(e, entry);
 
+	if (is_recent(e, a->standby.holder_asked_ms, OVERDUE_MS) && !is_vacant(e, entry))
+		return false;
 	if (has_just_fallen_silent && witness_is_sound(a->link) && !witness_is_busy(a->link))
 		return true;
 	return a->standby.silent_ticks % ARP_PROBE_TICKS == 0;

@@ -424,6 +424,27 @@ static void test_faults_pass_arp_inspection(void **state)
 	}
 }
 
+/* The holder probes its witness in each tick, and hears again just while all its standbys miss it. */
+static void test_holder_that_was_deaf_passes_arp_inspection(void **state)
+{
+	(void)state;
+	for (int round = 0; round < 1000; round++) {
+		const uint32_t deaf_ms = STEP_MS * random_below(100);
+		int first;
+
+		begin();
+		site_run(random_below(1000));
+		first = holder();
+		site.losses[first] = (struct loss){100, 0, EVERYTHING, 0};
+		site_run(random_below(300)); /* the switch's second begins at any moment */
+		site.nodes[first].arp_frames = 0;
+		site_run(deaf_ms);
+		site.losses[first] = (struct loss){0};
+		site_run(1000 - deaf_ms);
+		assert_in_range(site.nodes[first].arp_frames, 1, INSPECTED_FRAMES);
+	}
+}
+
 /* A switch that suppresses ARP goes on answering for the dead holder, until a successor announces itself. */
 static void run_with_answers_for(int dead, uint32_t ms)
 {
@@ -655,6 +676,7 @@ int main(void)
 	    cmocka_unit_test_setup(test_a_node_that_boots_with_another_key_stands_by, seed),
 	    cmocka_unit_test_setup(test_arp_frames_do_not_grow_with_the_addresses, seed),
 	    cmocka_unit_test_setup(test_faults_pass_arp_inspection, seed),
+	    cmocka_unit_test_setup(test_holder_that_was_deaf_passes_arp_inspection, seed),
 	    cmocka_unit_test_setup(test_foreign_address_is_reported_and_left_alone, seed),
 	    cmocka_unit_test_setup(test_holder_reports_a_newcomer_and_does_not_fight, seed),
 	    cmocka_unit_test_setup(test_changes_of_the_key_move_no_address, seed),
