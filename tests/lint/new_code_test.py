@@ -27,7 +27,7 @@ from runner import syntax  # noqa: E402
 
 BUILD = pathlib.Path(os.environ.get("FAIRLEAD_BUILD", ROOT / "build"))
 FIRST_RELEASE = "53aaa27"
-LINTED = "6d85f264"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
+LINTED = "badb2543"  # any commit that has passed FL_LONG=1 tests/all lint; a newer one makes the lint shorter
 BATCH = 4  # files for one clang-tidy
 PARTS = 12
 
