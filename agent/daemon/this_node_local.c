@@ -5,6 +5,7 @@
 #include "agent/engine/container/networks.h"
 #include "agent/engine/node/node.h"
 #include "control/engine/cluster/shortage.h"
+#include "control/engine/cluster/unused_settings.h"
 
 static json_t *swarm_info(void *context)
 {
@@ -36,8 +37,10 @@ static json_t *problems(void *context)
 	if (node->settings->refusal.code)
 		add_problem(list, node->settings->refusal.message);
 	worker_each_problem(node->worker, add_problem, list);
-	if (node->engine.manager)
+	if (node->engine.manager) {
 		shortage_of_cluster(manager_view(node->engine.manager), list);
+		unused_settings_of_cluster(manager_view(node->engine.manager), list);
+	}
 	if (apparmor_lacks_parser())
 		add_problem(list,
 			    "containers run without an AppArmor profile: apparmor_parser is not "

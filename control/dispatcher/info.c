@@ -7,8 +7,8 @@
 #include "control/membership/membership.h"
 
 enum {
-	MANAGERS_MAX = 64,   /* that a node is told of */
-	PATIENCE_MAX = 6000, /* percent */
+	MANAGERS_MAX = 64,                                                    /* that a node is told of */
+	PATIENCE_MAX = 100 * FOUNDING_HEARTBEAT_MAX_S / FOUNDING_HEARTBEAT_S, /* percent */
 };
 
 /* Docker's 5 s between heartbeats stand for our shortest period: who wishes for more of them, for a
@@ -17,7 +17,7 @@ static int64_t patience_of(const Fl__Cluster *cluster)
 {
 	const Fl__DispatcherConfig *config =
 	    cluster && cluster->spec ? cluster->spec->dispatcher : NULL;
-	const int64_t percent = config ? config->heartbeat_period / (5 * 1000000000LL / 100) : 0;
+	const int64_t percent = config ? config->heartbeat_period / (FOUNDING_HEARTBEAT_S * 1000000000LL / 100) : 0;
 
 	return percent < 100 ? 100 : percent > PATIENCE_MAX ? PATIENCE_MAX : percent;
 }

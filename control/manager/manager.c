@@ -14,10 +14,8 @@
 #include "control/manager/memory_trim.h"
 
 enum {
-	/* An idle manager is small: the log since the last snapshot, and what a follower may be
-	 * late by, are in memory. */
+	/* An idle manager is small: the log since the last snapshot is in memory. */
 	SNAPSHOT_BYTES = 4 << 20,
-	KEPT_ENTRIES = 500,
 	SETTLED_MS = 2000,
 };
 
@@ -133,12 +131,17 @@ static void shut_out(struct manager *manager, const uint64_t *removed, size_t co
 		raft_node_shut_out(replica_node(manager->replica), removed[i]);
 }
 
-static void shut_out_removed(struct manager *manager)
+/* Tells Raft what the cluster's object says about it. */
+static void configure_raft(struct manager *manager)
 {
 	const Fl__Cluster *cluster = store_cluster(manager_view(manager));
+	const Fl__RaftConfig *raft = cluster && cluster->spec ? cluster->spec->raft : NULL;
 
 	if (cluster)
 		shut_out(manager, cluster->removed_managers, cluster->n_removed_managers);
+	if (raft && raft->snapshot_interval)
+		raft_node_set_compaction(replica_node(manager->replica), raft->snapshot_interval,
+					 raft->log_entries_for_slow_followers);
 }
 
 static bool is_of_cluster(const struct store_result *result)
@@ -156,7 +159,7 @@ static void was_applied(void *context, const struct store_result *result)
 	if (manager->closing)
 		return;
 	if (!result || is_of_cluster(result))
-		shut_out_removed(manager);
+		configure_raft(manager);
 	if (manager->leadership == MANAGER_LEADS)
 		loops_tell(manager, result);
 	if (!list_is_empty(&manager->queues[REQUEST_ARRIVED])) /* the leader's reply has overtaken its commit */
@@ -247,7 +250,6 @@ static int prepare(struct manager *manager, struct opening *opening, struct erro
 	opening->raft.listen = options->raft_listen;
 	opening->raft.advertised = options->raft_advertise;
 	opening->raft.snapshot_bytes = SNAPSHOT_BYTES;
-	opening->raft.kept_entries = KEPT_ENTRIES;
 	opening->raft.bootstrap = options->founding ? &opening->self : NULL;
 	err = force_read_lost(options->state, &opening->lost, problem);
 	if (!err && options->force_new_cluster)
@@ -334,7 +336,7 @@ int manager_open(const struct manager_options *options, struct manager **out,
 	/* Without memory for a peer it is found when the leader dials. */
 	(void)introduce(manager, options->known);
 	shut_out(manager, options->removed, options->removed_count);
-	shut_out_removed(manager);
+	configure_raft(manager);
 	manager_hurry(manager);
 	*out = manager;
 	return 0;

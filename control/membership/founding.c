@@ -156,7 +156,8 @@ int founding_create_ca(const Fl__SwarmInitRequest *request, int64_t now_s, id_ra
 static void take_raft(const Fl__RaftConfig *wanted, Fl__RaftConfig *raft)
 {
 	TAKE(raft, wanted, snapshot_interval);
-	TAKE(raft, wanted, keep_old_snapshots);
+	if (wanted->has_keep_old_snapshots) /* 0 is a value */
+		raft->keep_old_snapshots = wanted->keep_old_snapshots;
 	TAKE(raft, wanted, log_entries_for_slow_followers);
 	TAKE(raft, wanted, election_tick);
 	TAKE(raft, wanted, heartbeat_tick);
@@ -171,7 +172,7 @@ static void take_spec(const Fl__ClusterSpec *wanted, struct founding_spec *made)
 		made->spec.labels = wanted->labels;
 		made->spec.n_labels = wanted->n_labels;
 	}
-	/* Of this alone 0 is a value. */
+	/* 0 is a value. */
 	if (wanted->orchestration && wanted->orchestration->has_task_history_retention_limit)
 		made->orchestration.task_history_retention_limit =
 		    wanted->orchestration->task_history_retention_limit;
@@ -243,10 +244,10 @@ static void make_spec(const Fl__ClusterSpec *wanted, struct founding_spec *made)
 	made->raft.has_election_tick = made->raft.has_heartbeat_tick = true;
 	made->raft.snapshot_interval = 10000;
 	made->raft.log_entries_for_slow_followers = 500;
-	made->raft.election_tick = 10;
-	made->raft.heartbeat_tick = 1;
+	made->raft.election_tick = FOUNDING_ELECTION_TICK;
+	made->raft.heartbeat_tick = FOUNDING_HEARTBEAT_TICK;
 	made->dispatcher.has_heartbeat_period = true;
-	made->dispatcher.heartbeat_period = 5 * NS_PER_S;
+	made->dispatcher.heartbeat_period = FOUNDING_HEARTBEAT_S * NS_PER_S;
 	made->ca.has_node_cert_expiry = true;
 	made->ca.node_cert_expiry = CA_NODE_LIFE_S * NS_PER_S;
 	made->encryption.has_auto_lock_managers = true;

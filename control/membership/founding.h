@@ -21,6 +21,12 @@ enum {
 	FOUNDING_POOLS_MAX = 64,       /* what the allocator looks at */
 	FOUNDING_DATA_PATH_PORT = 4789,
 	FOUNDING_FLOW_KEY_SIZE = 16,
+	/* Docker's defaults, which the API shows. Raft has ticks of its own. */
+	FOUNDING_ELECTION_TICK = 10,
+	FOUNDING_HEARTBEAT_TICK = 1,
+	/* The range in which the dispatcher follows a cluster's heartbeat period. It begins at the default. */
+	FOUNDING_HEARTBEAT_S = 5,
+	FOUNDING_HEARTBEAT_MAX_S = 300,
 };
 /* A label of nodes' own networks: "true". */
 #define FOUNDING_PREDEFINED "com.docker.swarm.predefined"

@@ -132,6 +132,7 @@ static void apply_entry(struct raft_node *node, const struct raft_entry *entry)
 	node->applied = entry->index;
 	node->applied_term = entry->term;
 	node->log_bytes += entry_size(entry);
+	node->log_entries++;
 	answer_proposals(node, entry->index, entry->term, result);
 }
 
@@ -173,6 +174,7 @@ static int restored(struct raft_node *node, const struct raft_snapshot *snapshot
 	node->applied_term = snapshot->term;
 	node->applied_members = snapshot->members;
 	node->log_bytes = 0;
+	node->log_entries = 0;
 	return 0;
 }
 

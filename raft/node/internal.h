@@ -114,7 +114,8 @@ struct raft_node {
 	struct restore_job restore;
 
 	struct snapshot_job *snapshot; /* under way */
-	uint64_t snapshot_bytes, kept_entries, log_bytes;
+	uint64_t snapshot_bytes, snapshot_entries, kept_entries;
+	uint64_t log_bytes, log_entries; /* applied since the last snapshot */
 	struct send_transfer transfers[RAFT_MEMBERS_MAX];
 };
 

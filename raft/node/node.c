@@ -20,6 +20,7 @@ void raft_node_options_default(struct raft_node_options *options)
 	    .heartbeat_ticks = 5,
 	    .election_ticks = 25,
 	    .snapshot_bytes = 16 << 20,
+	    .snapshot_entries = UINT64_MAX,
 	    .kept_entries = 4096,
 	};
 }
@@ -380,7 +381,7 @@ static struct raft_node *make(const struct raft_node_options *options)
 	node->tick_ms = options->tick_ms;
 	node->election_ticks = options->election_ticks;
 	node->snapshot_bytes = options->snapshot_bytes;
-	node->kept_entries = options->kept_entries;
+	raft_node_set_compaction(node, options->snapshot_entries, options->kept_entries);
 	node->apply_end = &node->apply_first;
 	for (size_t i = 0; i < options->lost_count; i++)
 		raft_node_shut_out(node, options->lost[i]);

@@ -74,6 +74,7 @@ struct raft_node_options {
 	uint32_t tick_ms;                         /* 10 */
 	uint32_t heartbeat_ticks, election_ticks; /* 5, 25 */
 	uint64_t snapshot_bytes; /* of log since the last snapshot that bring the next one */
+	uint64_t snapshot_entries; /* the same in entries; the limit that is reached first counts */
 	uint64_t kept_entries;   /* stay in memory behind a snapshot, for who is a little late */
 };
 /* The numbers; the rest is zero. */
@@ -114,6 +115,8 @@ int raft_node_set_peer(struct raft_node *node, uint64_t id, const char *address)
  * is dropped. (Somebody else who is not known here may be a new member, and even lead.) The last
  * NODE_LOST_MAX count. */
 void raft_node_shut_out(struct raft_node *node, uint64_t id);
+/* Replaces the options of these names. */
+void raft_node_set_compaction(struct raft_node *node, uint64_t snapshot_entries, uint64_t kept_entries);
 /* See transport_set_pem. */
 int raft_node_set_pem(struct raft_node *node, const struct tls_pem *pem, struct raft_error *error);
 /* From now on the log is sealed with this key (disk_rotate_key). A failure is said; then it is so

@@ -71,12 +71,22 @@ void node_snapshot_compacted(struct raft_node *node, int err)
 	free(job);
 }
 
+void raft_node_set_compaction(struct raft_node *node, uint64_t snapshot_entries, uint64_t kept_entries)
+{
+	node->snapshot_entries = snapshot_entries;
+	node->kept_entries = kept_entries;
+}
+
+static bool is_due(const struct raft_node *node)
+{
+	return node->log_bytes >= node->snapshot_bytes || node->log_entries >= node->snapshot_entries;
+}
+
 void node_snapshot_consider(struct raft_node *node)
 {
 	struct snapshot_job *job;
 
-	if (node->snapshot || node->log_bytes < node->snapshot_bytes || node->restore.reader ||
-	    node->status.stalled)
+	if (node->snapshot || !is_due(node) || node->restore.reader || node->status.stalled)
 		return;
 	job = calloc(1, sizeof(*job));
 	if (!job)
@@ -92,6 +102,7 @@ void node_snapshot_consider(struct raft_node *node)
 	    .index = node->applied, .term = node->applied_term, .members = node->applied_members};
 	node->snapshot = job;
 	node->log_bytes = 0;
+	node->log_entries = 0;
 	node->jobs++;
 	uv_queue_work(node->loop, &job->work, write_in_pool, snapshot_written);
 }

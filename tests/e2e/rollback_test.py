@@ -248,12 +248,13 @@ class InterruptionsTest(Changes, unittest.TestCase):
         self.apply([self.web(check=TCP)])
         good = self.last()["number"]
         self.apply([with_target(self.web(check=TCP), CLOSED)])
+        applied = self.node.engine.get("/services/web")["Version"]["Index"]
         for weight in range(2, 57):
             self.node.fairlead("weight", self.one.ip, weight)
         listed, kept = self.history(), self.history("--all")
         self.assertEqual((len(listed), {each["kind"] for each in listed}), (50, {"servers"}))
         leader = next(host for host in self.lab.hosts if json.loads(host.fairlead("node", "inspect", "self"))[0]["ManagerStatus"].get("Leader"))
-        self.assertTrue(leader.output("find /var/lib/fairlead -name '*snap*' -type f -size +0"))
+        wait_for(lambda: all(host.engine.snapshot_index() > applied for host in self.lab.hosts), WAIT_S, "snapshots hold both applies")
         for host in self.lab.hosts:
             host.daemon.kill()
         others = [host for host in self.lab.hosts if host is not leader]

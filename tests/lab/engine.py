@@ -124,6 +124,11 @@ class Engine:
                 if task["Status"]["State"] == state]
 
     # -- docker's command line ---------------------------------------------------------------------
+    def snapshot_index(self):
+        """Of the last Raft entry in this manager's newest snapshot. A new cluster begins with a snapshot of no command."""
+        names = self.host.output("ls /var/lib/fairlead/raft").split()
+        return max(int(name.split("-")[0], 16) for name in names if name.endswith(".snapshot"))
+
     def popen_docker(self, *words, **options):
         home = pathlib.Path(self.host.folder) / "home"
         home.mkdir(exist_ok=True)

@@ -1,9 +1,21 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """Managers of an earlier build apply the history, keep it in their snapshots, and have it whole after their upgrade."""
+import base64
+
 from lab import wait_for
 from lab.meshes import SETTLE_S, found_cluster
 from lab.servers import HTTP, Farm, service
 from lab.tools import BUILD
+
+
+def force_snapshots(lab):
+    """By over 4 MiB of log, because earlier builds ignore --snapshot-interval."""
+    engine, data = lab.hosts[0].engine, base64.b64encode(bytes(450_000)).decode()
+    for number in range(10):
+        status, reply = engine.ask("POST", "/configs/create", {"Name": f"ballast{number}", "Data": data})
+        assert status == 201, reply
+    first = engine.get("/configs/ballast0")["Version"]["Index"]
+    wait_for(lambda: all(host.engine.snapshot_index() >= first for host in lab.hosts), SETTLE_S, "each manager has a new snapshot")
 
 
 def play(lab, before):
@@ -31,7 +43,6 @@ def play(lab, before):
         if found != expected:
             wrong.append(f"history: {what} is {found}, and not {expected}")
 
-    first.docker("swarm", "update", "--snapshot-interval", "5")
     ask(first, "PUT", "mesh", file("web", 8000, HTTP))
     ask(first, "PATCH", f"servers/{one.ip}", {"weight": 2})
     stored = ask(first, "GET", "mesh")
@@ -46,6 +57,7 @@ def play(lab, before):
         ask(first, "PUT", "mesh", file("unrecorded", port, HTTP))
     history = ask(third, "GET", "history")
     expect("the number of changes", len(history), 4)
+    force_snapshots(lab)
     restart(third, before)
     for host in second, first, third:
         restart(host, BUILD)

@@ -58,6 +58,26 @@ static int print_join(struct cli *cli, const char *node, const char *role)
 	return 0;
 }
 
+/* Docker's API answers init and update without warnings, so the daemon has them in its info. */
+static void warn_of_unused_flags(struct cli *cli)
+{
+	static const char prefix[] = "WARNING: --";
+	AUTO_JSON json_t *info = nullptr;
+	const json_t *warning;
+	size_t i;
+
+	if (!cli_given(cli, "max-snapshots") && !cli_given(cli, "dispatcher-heartbeat"))
+		return;
+	if (api_get(cli->api, nullptr, &info, "info"))
+		return; /* the change itself has succeeded */
+	json_array_foreach (json_object_get(info, "Warnings"), i, warning) {
+		const char *text = json_string_value(warning) ?: "";
+
+		if (!strncmp(text, prefix, strlen(prefix)))
+			fprintf(stderr, "%s\n", text);
+	}
+}
+
 static int swarm_init(struct cli *cli)
 {
 	AUTO_JSON json_t *reply = NULL, *request = swarm_init_request(cli);
@@ -73,6 +93,7 @@ static int swarm_init(struct cli *cli)
 			   : cli_fail_api(cli);
 	printf("Swarm initialized: current node (%s) is now a manager.\n\n",
 	       json_string_value(reply) ?: "");
+	warn_of_unused_flags(cli);
 	code = print_join(cli, json_string_value(reply) ?: "", "worker");
 	if (code)
 		return code;
@@ -171,6 +192,7 @@ static int swarm_update(struct cli *cli)
 	if (update(cli, swarm, NULL))
 		return cli_fail_api(cli);
 	puts("Swarm updated.");
+	warn_of_unused_flags(cli);
 	return cli_true(cli, "autolock") && !locked ? show_unlock_key(cli, false) : 0;
 }
 
@@ -285,16 +307,14 @@ static int swarm_ca(struct cli *cli)
 	return print_root(cli, after);
 }
 
-#define SPEC_FLAGS                                                                                 \
-	{"cert-expiry", 0, &flag_duration, "How long nodes' certificates live (2160h)"},           \
-	    {"dispatcher-heartbeat", 0, &flag_duration, "How often nodes report (5s)"},            \
-	    {"external-ca", 0, &flag_external_ca, "Endpoints that sign certificates"},             \
-	    {"lb-families", 0, &flag_families, "Publish ports for these clients (ipv4)"},          \
-	    {"max-snapshots", 0, &flag_uint, "Old Raft snapshots to keep"},                        \
-	    {"snapshot-interval", 0, &flag_uint, "Log entries between snapshots (10000)"},         \
-	{                                                                                          \
-		"task-history-limit", 0, &flag_int, "Ended tasks to keep per slot (5)"             \
-	}
+#define SPEC_FLAGS                                                                              \
+	{"cert-expiry", 0, &flag_duration, "How long nodes' certificates live (2160h)"},        \
+	    {"dispatcher-heartbeat", 0, &flag_duration, "How often nodes report (5s)"},         \
+	    {"external-ca", 0, &flag_external_ca, "Endpoints that sign certificates"},          \
+	    {"lb-families", 0, &flag_families, "Publish ports for these clients (ipv4)"},       \
+	    {"max-snapshots", 0, &flag_uint, "No effect: a manager keeps one snapshot"},        \
+	    {"snapshot-interval", 0, &flag_uint, "Most log entries between snapshots (10000)"}, \
+	    {"task-history-limit", 0, &flag_int, "Ended tasks to keep per slot (5)"}
 
 #define NODE_FLAGS                                                                                 \
 	{"advertise-addr", 0, &flag_string, "Address for others: <ip|interface>[:port]"},          \
