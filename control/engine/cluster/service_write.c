@@ -344,8 +344,7 @@ static void roll_back(struct engine *engine, struct api_request *request, const 
 		return;
 	}
 	if (service_spec_check_in_cluster(view, service->previous_spec, &error) ||
-	    (service_has_pool(service->previous_spec) &&
-	     allocator_check_ports(view, service->id, service->previous_spec, &error))) {
+	    allocator_check_ports(view, service->id, service->previous_spec, &error)) {
 		api_reply_rpc(request, API_RPC_FAILED_PRECONDITION, "%s", error.message);
 		return;
 	}

@@ -209,6 +209,21 @@ class ServicesTest(HandlersTest):
         self.refuse("POST", f"{target}{version}", spec(Mode={"Global": {}}), 501,
                     "rpc error: code = Unimplemented desc = service mode change is not allowed")
 
+    def test_rollback_to_a_port_that_another_service_has_taken(self):
+        published = {"Ports": [{"TargetPort": 80, "PublishedPort": 8001}]}
+
+        def update(query=""):
+            return f"/services/web/update?version={self.api.get('/services/web')['Version']['Index']}{query}"
+
+        self.init()
+        self.create(EndpointSpec=published)
+        self.assertEqual(self.api.ask("POST", update(), spec())[0], 200)
+        eventually(lambda: not self.api.get("/services/web")["Endpoint"].get("Ports"), "the port is free")
+        other = self.create(name="other", EndpointSpec=published)
+        self.refuse("POST", update("&rollback=previous"), spec(), 400,
+                    "rpc error: code = FailedPrecondition desc = "
+                    f"port '8001' is already in use by service 'other' ({other}) as an ingress port")
+
     def test_only_a_changed_spec_puts_an_update_out_of_sequence(self):
         self.init()
         self.create(replicas=1)
