@@ -292,6 +292,20 @@ class NamingTest(Cluster, unittest.TestCase):
         wait_for(lambda: body_of(self.client, self.address, 443, timeout=1) is None and standing(holder), WAIT_S, "a fault is listed")
         self.wait_standing(holder, "server-port", "connection refused at port 443")
 
+    def test_clients_end_the_fault_of_a_port(self):
+        """The server goes on refusing the daemon's SYNs, which have no timestamp, so only clients can show that it is back."""
+        holder = self.serve_from_one(check=UNCHECKED)
+        self.wait_served(self.address, port=self.port, within=WAIT_S)
+
+        def connects():
+            return body_of(self.client, self.address, self.port, timeout=1) is not None
+
+        with self.filtered(self.one, f"tcp dport {self.port} tcp flags syn tcp option timestamp missing reject with tcp reset"):
+            self.one.programs.stop()
+            wait_for(lambda: not connects() and standing(holder), WAIT_S, "a fault is listed")
+            self.start(self.one)
+            wait_for(lambda: connects() and not standing(holder), WAIT_S, "the fault has left the list")
+
     def test_server_drops_the_source_after_serving(self):
         holder = self.serve_from_one()
         self.wait_served(self.address, port=self.port, within=WAIT_S)

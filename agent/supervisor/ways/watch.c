@@ -32,8 +32,9 @@ struct memory {
 	uint16_t mss;
 	bool was_reached;               /* as the traffic, by a shot */
 	bool serves_clients;            /* although that shot is lost: its routes may cover only the real ones */
-	uint64_t completed, unanswered; /* its handshakes, at the last pass */
-	uint64_t stale;                 /* so many of the completed ones say nothing about this way */
+	uint64_t completed, unanswered; /* its handshakes, at the last pass that found a fault */
+	uint64_t refused;
+	uint64_t stale; /* so many of the completed ones say nothing about this way */
 };
 
 struct way_watch {
@@ -199,20 +200,38 @@ static bool has_lost_address(struct pass *pass, const struct way *way)
 }
 
 /* Clients are better witnesses than a shot. Those from before the first shot count only if none was ever answered. */
-static void ask_clients(const struct pass *pass, const struct way *way, struct memory *memory)
+static bool serves_clients(const struct memory *memory, const struct lb_outcomes *now)
+{
+	if (!memory->verdict.is_astray)
+		return now->completed > memory->stale && !memory->was_reached;
+	if (now->unanswered > memory->unanswered)
+		return false;
+	return memory->serves_clients || now->completed > memory->completed;
+}
+
+/* The next knock may be minutes away. The outcomes are of the whole server, so they tell of a port only if it has no other. */
+static bool has_port_recovered(const struct way *way, const struct memory *memory, const struct lb_outcomes *now)
+{
+	if (!way_has_bad_port(&memory->verdict) || way->service->port_count != 1)
+		return false;
+	if (now->refused > memory->refused || now->unanswered > memory->unanswered)
+		return false;
+	return now->completed > memory->completed;
+}
+
+static void ask_clients(const struct pass *pass, struct way *way, struct memory *memory)
 {
 	struct lb_outcomes now;
 
 	if (dp_view_server_outcomes(pass->node.view, way->id, &now))
 		return;
-	if (!memory->verdict.is_astray)
-		memory->serves_clients = now.completed > memory->stale && !memory->was_reached;
-	else if (now.unanswered > memory->unanswered)
-		memory->serves_clients = false;
-	else if (now.completed > memory->completed)
-		memory->serves_clients = true;
+	if (way->verdict.is_astray)
+		memory->serves_clients = serves_clients(memory, &now);
+	if (has_port_recovered(way, memory, &now))
+		way->verdict.refusing_port = way->verdict.silent_port = 0;
 	memory->completed = now.completed;
 	memory->unanswered = now.unanswered;
+	memory->refused = now.refused;
 }
 
 static void remember(struct pass *pass, struct way *way, json_t *faults)
@@ -224,9 +243,9 @@ static void remember(struct pass *pass, struct way *way, json_t *faults)
 		way->verdict.is_astray = false;
 		memory->budget.unpinged &= (uint8_t)~ASK_TRAFFIC;
 	}
-	if (way->verdict.is_astray)
+	if (has_fault(&way->verdict))
 		ask_clients(pass, way, memory);
-	else
+	if (!way->verdict.is_astray)
 		memory->serves_clients = false;
 	memory->mss = way->mss;
 	memory->verdict = way->verdict;
