@@ -6,7 +6,7 @@ cli_lib = static_library('cli',
   'tasks.c', 'tls.c', 'volume.c', 'output/frames.c', 'output/human.c', 'output/json_lines.c', 'output/progress.c',
   'output/table.c',
   'service/balancing.c', 'service/converge.c', 'service/converge_tasks.c', 'service/flags.c', 'service/image.c', 'service/kinds.c', 'service/pretty.c',
-  'service/servers.c', 'service/service.c', 'service/show.c', 'service/spec.c', 'swarm/flags.c', 'swarm/rotation.c', 'swarm/swarm.c',
+  'service/servers.c', 'service/service.c', 'service/show.c', 'service/spec.c', 'swarm/flags.c', 'swarm/rotation.c', 'swarm/swarm.c', 'swarm/warnings.c',
   dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep, balancer_commands_dep],
   c_args: '-Wno-missing-field-initializers') # most flags go nowhere in a spec
 cli_dep = declare_dependency(link_with: cli_lib, dependencies: [json_map_dep, image_dep, curl_dep, lbtables_dep, import_dep, balancer_commands_dep])

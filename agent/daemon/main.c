@@ -536,6 +536,16 @@ static int run(struct program *program, struct error *error)
 	return 0;
 }
 
+static void print_warning(const char *text)
+{
+	fprintf(stderr, "warning: %s\n", text);
+}
+
+static void log_warning(const char *text)
+{
+	say(LOG_WARN, "%s", text);
+}
+
 int main(int argc, char **argv)
 {
 	static struct program program;
@@ -563,6 +573,7 @@ int main(int argc, char **argv)
 			return 2;
 		}
 		access_rules_free(&rules);
+		settings_each_unused(&program.settings, print_warning);
 		puts("configuration OK");
 	}
 	if (program.settings.help || program.settings.version || program.settings.check)
@@ -576,6 +587,7 @@ int main(int argc, char **argv)
 	said_open(program.settings.log_level);
 	if (program.settings.refusal.code)
 		say(LOG_ERROR, "%s", program.settings.refusal.message);
+	settings_each_unused(&program.settings, log_warning);
 	raise_limits();
 	uv_loop_init(&program.loop);
 	if (run(&program, &error)) {

@@ -469,6 +469,50 @@ int settings_read(int argc, char **argv, struct settings *settings, struct error
 	return rc;
 }
 
+static bool serves_tcp(const struct settings *s)
+{
+	for (size_t i = 0; s->hosts[i]; i++)
+		if (!strncmp(s->hosts[i], SETTINGS_TCP, strlen(SETTINGS_TCP)))
+			return true;
+	return false;
+}
+
+static bool serves_page_to_others(const struct settings *s)
+{
+	bool is_loopback;
+
+	return s->page_address && !guard_read_address(s->page_address, &is_loopback, &(struct error){0}) && !is_loopback;
+}
+
+void settings_each_unused(const struct settings *s, void (*warn)(const char *text))
+{
+	static const char no_tls[] = "without a tcp:// --host, or a --page-addr beyond loopback";
+	static const char no_containers[] = "with --no-containers";
+	const bool lacks_tls = !serves_tcp(s) && !serves_page_to_others(s);
+	const struct {
+		const char *name, *condition;
+		bool is_unused;
+	} rules[] = {
+	    {"dpdk", "without --dataplane dpdk", s->dpdk && strcmp(s->dataplane, "dpdk") != 0},
+	    {"tlsverify", no_tls, lacks_tls && s->tls_verify},
+	    {"tlscacert", no_tls, lacks_tls && s->tls_ca},
+	    {"tlscert", no_tls, lacks_tls && s->tls_certificate},
+	    {"tlskey", no_tls, lacks_tls && s->tls_key},
+	    {"crun", no_containers, s->no_containers && strcmp(s->crun, "crun") != 0},
+	    {"cgroup-parent", no_containers, s->no_containers && s->cgroup_parent},
+	    {"node-generic-resource", no_containers, s->no_containers && s->generic_resources[0]},
+	};
+
+	for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++) {
+		char text[160];
+
+		if (!rules[i].is_unused)
+			continue;
+		snprintf(text, sizeof(text), "--%s has no effect %s", rules[i].name, rules[i].condition);
+		warn(text);
+	}
+}
+
 static bool file_holds(const char *path, const char *text)
 {
 	AUTO_FREE char *bytes = NULL;

@@ -52,6 +52,8 @@ struct settings {
 
 /* -EINVAL with the words for the user. settings_release is due in any case. */
 int settings_read(int argc, char **argv, struct settings *settings, struct error *error);
+/* Calls warn with a sentence about each setting that has no effect beside the others. */
+void settings_each_unused(const struct settings *settings, void (*warn)(const char *text));
 /* Once the daemon has started with them: brings last_good up to date. Waits for the disk. */
 int settings_keep(const struct settings *settings, struct error *error);
 void settings_release(struct settings *settings);

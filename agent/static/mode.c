@@ -221,6 +221,8 @@ int static_mode_main(int argc, char **argv, const struct static_page_ops *page_o
 		    "the live page needs the package fairlead; install it, or leave out --page-addr and --page-token-file");
 		return 2;
 	}
+	if (d.dpdk_arguments[0] && d.ops == &dataplane_xdp)
+		static_log("warning: --dpdk has no effect without --dataplane dpdk");
 	/* Daemons with run directories of their own must not share one state. */
 	if (!state_dir && !strcmp(d.run_dir, DP_RUN_DIR))
 		state_dir = STATIC_STATE_DIR;

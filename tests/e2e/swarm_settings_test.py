@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: BSD-2-Clause
 """
-A setting of the swarm either has its effect or gets a warning.
+A setting of the swarm or of its daemon either has its effect or gets a warning.
 
     host1
 """
 import pathlib
+import re
 import sys
 import unittest
 
@@ -14,6 +15,8 @@ from lab import Lab, wait_for  # noqa: E402
 from lab.tools import BUILD, program  # noqa: E402
 
 WAIT_S = 20
+TLS = ["--tlsverify", "--tlscacert", "ca.pem", "--tlscert", "cert.pem", "--tlskey", "key.pem"]
+CONTAINERS = ["--crun", "/usr/bin/crun", "--cgroup-parent", "tasks", "--node-generic-resource", "ssd=1"]
 
 
 class SettingsTest(unittest.TestCase):
@@ -66,6 +69,45 @@ class SettingsTest(unittest.TestCase):
         for period in "5m", "5s":
             self.assertEqual(self.swarm("update", "--dispatcher-heartbeat", period), "")
         self.assertEqual(self.warnings(), [])
+
+    def test_zeros_without_effect(self):
+        self.swarm("init")
+        for flag in "--cert-expiry", "--dispatcher-heartbeat", "--snapshot-interval":
+            self.assertIn(f"{flag} has no effect with the value 0", self.swarm("update", flag, "0"))
+
+    def test_flags_beside_force_new_cluster(self):
+        flags = ["init", "--force-new-cluster", "--listen-addr", "0.0.0.0:2377", "--task-history-limit"]
+        self.assertEqual(self.swarm(*flags, "7"), "")
+        warned = re.findall(r"--(\S+) has no effect", self.swarm(*flags, "9"))
+        self.assertEqual(warned, ["listen-addr", "task-history-limit"])
+        self.assertEqual(self.engine.get("/swarm")["Spec"]["Orchestration"]["TaskHistoryRetentionLimit"], 7)
+        self.assertEqual(self.swarm(*flags[:4], "--advertise-addr", self.host.ip), "")
+
+    def test_registry_auth_without_effect(self):
+        self.swarm("init", "--availability", "drain")
+        words = ["service", "create", "--detach", "--no-resolve-image", "--with-registry-auth", "nginx"]
+        self.assertIn("--with-registry-auth has no effect", self.host.run([program(BUILD, "fairlead"), *words]).stderr)
+
+    def test_options_of_the_daemon_without_effect(self):
+        for words, unused in (([], []),
+                              (["--dpdk", "--huge"], ["dpdk"]),
+                              (["--dpdk", "--huge", "--dataplane", "dpdk"], []),
+                              (TLS, ["tlsverify", "tlscacert", "tlscert", "tlskey"]),
+                              ([*TLS, "--host", "tcp://127.0.0.1:2376"], []),
+                              ([*TLS, "--page-addr", "0.0.0.0:9324"], []),
+                              (CONTAINERS, []),
+                              ([*CONTAINERS, "--no-containers"], ["crun", "cgroup-parent", "node-generic-resource"])):
+            with self.subTest(words):
+                said = self.host.run([program(BUILD, "fairleadd"), "--validate", *words]).stderr
+                self.assertEqual(re.findall(r"warning: --(\S+) has no effect", said), unused)
+        self.engine.stop()
+        self.engine.start("--dpdk", "--huge")
+        self.assertIn("--dpdk has no effect without --dataplane dpdk", self.engine.log())
+
+    def test_option_of_static_mode_without_effect(self):
+        self.host.run("cat > /run/mesh.json", input='{"services": []}')
+        said = self.host.run([program(BUILD, "fairleadd"), "--static", "/run/mesh.json", "--check", "--dpdk", "--huge"]).stderr
+        self.assertIn("--dpdk has no effect without --dataplane dpdk", said)
 
     def test_ticks_without_effect(self):
         self.swarm("init")

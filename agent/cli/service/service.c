@@ -17,7 +17,7 @@
 #include "agent/cli/service/show.h"
 #include "agent/cli/tasks.h"
 
-static void print_warnings(const json_t *reply, const char *own)
+static void print_warnings(const struct cli *cli, const json_t *reply, const char *own)
 {
 	const json_t *warning;
 	size_t i;
@@ -26,6 +26,8 @@ static void print_warnings(const json_t *reply, const char *own)
 		fprintf(stderr, "%s\n", json_string_value(warning) ?: "");
 	if (own)
 		fprintf(stderr, "%s\n", own);
+	if (cli_true(cli, "with-registry-auth"))
+		cli_warn_unused(cli, "with-registry-auth", "in fairlead, because only the docker client has credentials");
 }
 
 static int service_create(struct cli *cli)
@@ -39,7 +41,7 @@ static int service_create(struct cli *cli)
 	service_resolve_image(cli, spec, !cli_true(cli, "no-resolve-image"), &warning);
 	if (api_post(cli->api, NULL, json_incref(spec), &reply, "services", "create"))
 		return cli_fail_api(cli);
-	print_warnings(reply, warning);
+	print_warnings(cli, reply, warning);
 	id = json_text(reply, "ID") ?: "";
 	puts(id);
 	fflush(stdout);
@@ -96,7 +98,7 @@ static int service_update(struct cli *cli)
 		json_object_set_new(query, "rollback", json_string("previous"));
 	if (send_spec(cli, service, query, &reply))
 		return cli_fail_api(cli);
-	print_warnings(reply, warning);
+	print_warnings(cli, reply, warning);
 	return finish_update(cli, cli->args[0]);
 }
 
@@ -107,7 +109,7 @@ static int service_rollback(struct cli *cli)
 	if (get_service(cli, cli->args[0], &service) ||
 	    send_spec(cli, service, json_pack("{ss}", "rollback", "previous"), &reply))
 		return cli_fail_api(cli);
-	print_warnings(reply, NULL);
+	print_warnings(cli, reply, NULL);
 	return finish_update(cli, cli->args[0]);
 }
 
@@ -154,7 +156,7 @@ static int scale(struct cli *cli, const char *name, unsigned long long replicas)
 			    json_integer((json_int_t)replicas));
 	if (send_spec(cli, service, json_object(), &reply))
 		return cli_fail(cli, "%s: %s", name, api_error(cli->api));
-	print_warnings(reply, NULL);
+	print_warnings(cli, reply, NULL);
 	printf("%s scaled to %llu\n", name, replicas);
 	fflush(stdout);
 	return 0;

@@ -12,6 +12,7 @@
 #include "agent/command/help.h"
 #include "agent/cli/swarm/flags.h"
 #include "agent/cli/swarm/rotation.h"
+#include "agent/cli/swarm/warnings.h"
 
 static void print_unlock_key(const struct cli *cli, const char *key)
 {
@@ -58,31 +59,13 @@ static int print_join(struct cli *cli, const char *node, const char *role)
 	return 0;
 }
 
-/* Docker's API answers init and update without warnings, so the daemon has them in its info. */
-static void warn_of_unused_flags(struct cli *cli)
-{
-	static const char prefix[] = "WARNING: --";
-	AUTO_JSON json_t *info = nullptr;
-	const json_t *warning;
-	size_t i;
-
-	if (!cli_given(cli, "max-snapshots") && !cli_given(cli, "dispatcher-heartbeat"))
-		return;
-	if (api_get(cli->api, nullptr, &info, "info"))
-		return; /* the change itself has succeeded */
-	json_array_foreach (json_object_get(info, "Warnings"), i, warning) {
-		const char *text = json_string_value(warning) ?: "";
-
-		if (!strncmp(text, prefix, strlen(prefix)))
-			fprintf(stderr, "%s\n", text);
-	}
-}
-
 static int swarm_init(struct cli *cli)
 {
-	AUTO_JSON json_t *reply = NULL, *request = swarm_init_request(cli);
+	AUTO_JSON json_t *reply = NULL, *request = NULL;
 	int code;
 
+	swarm_warn_of_init(cli); /* first, because the request adds its defaults to the flags */
+	request = swarm_init_request(cli);
 	if (!request)
 		return 1;
 	if (api_post(cli->api, NULL, json_incref(request), &reply, "swarm", "init"))
@@ -93,7 +76,7 @@ static int swarm_init(struct cli *cli)
 			   : cli_fail_api(cli);
 	printf("Swarm initialized: current node (%s) is now a manager.\n\n",
 	       json_string_value(reply) ?: "");
-	warn_of_unused_flags(cli);
+	swarm_warn_of_settings(cli);
 	code = print_join(cli, json_string_value(reply) ?: "", "worker");
 	if (code)
 		return code;
@@ -192,7 +175,7 @@ static int swarm_update(struct cli *cli)
 	if (update(cli, swarm, NULL))
 		return cli_fail_api(cli);
 	puts("Swarm updated.");
-	warn_of_unused_flags(cli);
+	swarm_warn_of_settings(cli);
 	return cli_true(cli, "autolock") && !locked ? show_unlock_key(cli, false) : 0;
 }
 

@@ -58,6 +58,10 @@ def comparable(recording, said):
         out, asked = without_repeats(out), [one for i, one in enumerate(asked) if one not in asked[:i]]
     for pattern, text in OWN:
         out = re.sub(pattern, text, out)
+    # Only fairlead warns of flags without effect, and for that it asks for the daemon's info.
+    err = re.sub(r"(?m)^warning: --\S+ has no effect .*\n", "", err)
+    if recording["argv"][:2] in (["swarm", "init"], ["swarm", "update"]):
+        asked = [one for one in asked if one[:2] != ["GET", "/info"]]
     return {"exit code": code, "stdout": out, "stderr": err, "requests": asked}
 
 
