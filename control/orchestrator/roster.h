@@ -87,7 +87,7 @@ struct roster {
 	int64_t wake; /* look again then; INT64_MAX: when something happens */
 	bool delete_service, has_update_status, roll_back;
 	Fl__UpdateStatus update_status;
-	char update_message[128];
+	char update_message[256];
 };
 
 void roster_free(struct roster *roster); /* what it grew; the struct is the caller's */

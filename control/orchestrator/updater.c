@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: BSD-2-Clause */
 #include "control/orchestrator/updater.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "control/allocator/allocator.h"
 #include "control/base/nanoseconds.h"
 #include "control/orchestrator/restart.h"
 #include "control/orchestrator/succession.h"
@@ -189,6 +191,20 @@ static void complete(struct roster *roster)
 	roster->update_status.completed_at = roster->now;
 }
 
+/* A rollback to a port that another service has taken would never end, and would block that service's updates. */
+static bool pauses_for_port(struct roster *roster)
+{
+	const Fl__Service *service = roster->service;
+	char message[sizeof(roster->update_message)];
+	struct error error;
+
+	if (allocator_check_ports(roster->view, service->id, service->previous_spec, &error) != -EEXIST)
+		return false;
+	snprintf(message, sizeof(message), "update failed, and is paused because it cannot be rolled back: %.190s", error.message);
+	set_status(roster, FL__UPDATE_STATUS__STATE__PAUSED, message);
+	return true;
+}
+
 /* Swarm's words, of which "update paused" is also said of a rollback. */
 static void fail(struct roster *roster, const Fl__UpdateConfig *config, const char *task_id)
 {
@@ -200,6 +216,10 @@ static void fail(struct roster *roster, const Fl__UpdateConfig *config, const ch
 	char message[sizeof(roster->update_message)];
 
 	roster->roll_back = rolls_back && !in_rollback && roster->service->previous_spec;
+	if (roster->roll_back && pauses_for_port(roster)) {
+		roster->roll_back = false;
+		return;
+	}
 	if (roster->roll_back)
 		what = "update rolled back";
 	else if (rolls_back && in_rollback)

@@ -165,6 +165,32 @@ class LoadTest(Swarm):
         self.assertEqual({task["ID"] for task in self.running("web", 3)}, before, "the same tasks run on")
 
 
+class TakenPortTest(Swarm):
+    hosts = 1
+
+    def test_failed_update_pauses_in_place_of_its_rollback(self):
+        """The constraint holds the new task back until another service has the port."""
+        self.docker("service", "create", "--name=web", "--update-failure-action=rollback", "--update-order=start-first",
+                    "-p", "8000:80", "-p", "8001:81", "nginx")
+        self.docker("service", "update", "--detach", "--publish-rm=81", "--entrypoint=/absent", "--update-monitor=1m",
+                    "--constraint-add=node.labels.go==1", "web")
+        wait_for(lambda: len(self.manager.engine.get("/services/web")["Endpoint"]["Ports"]) == 1, 10, "the port is free")
+        self.docker("service", "create", "--name=other", "--replicas=0", "--detach", "-p", "8001:80", "nginx")
+        self.docker("node", "update", "--label-add=go=1", self.manager.engine.get("/nodes")[0]["ID"])
+
+        def ended():
+            status = self.manager.engine.get("/services/web").get("UpdateStatus", {})
+            return status.get("State", "updating") != "updating" and status
+
+        status = wait_for(ended, 30, "the update has failed")
+        self.assertEqual(status["State"], "paused")
+        self.assertIn("cannot be rolled back: port '8001' is already in use by service 'other'", status["Message"])
+        self.docker("service", "update", "--detach", "--label-add=a=b", "other")
+        self.docker("service", "rm", "other")
+        self.docker("service", "rollback", "web")
+        self.assertIn(self.lab.client.ip, self.answers(8000))
+
+
 class RefusalTest(Swarm):
     """Bad input: a clear error, and nothing half done."""
     hosts, clients = 2, 0

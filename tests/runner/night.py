@@ -237,6 +237,7 @@ LONGER = (
     "e2e/swarm_test.LoadTest.test_update_and_rollback_*",  # replace_test, proxies_test, conformance_test
     "e2e/swarm_test.NewClusterTest",  # swarm_secure_test
     "e2e/swarm_test.RefusalTest",  # conformance_test, unit test handlers
+    "e2e/swarm_test.TakenPortTest",  # unit test handlers
     "e2e/sync_key_test",  # site_faults_test, manual_test
     "e2e/systemd_test.Hanging",  # Notify, Failing
     *(f"e2e/takeover_test.{name}Test" for name in (  # TakeoverTest, unit test director_proof_history
