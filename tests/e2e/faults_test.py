@@ -292,19 +292,39 @@ class NamingTest(Cluster, unittest.TestCase):
         wait_for(lambda: body_of(self.client, self.address, 443, timeout=1) is None and standing(holder), WAIT_S, "a fault is listed")
         self.wait_standing(holder, "server-port", "connection refused at port 443")
 
-    def test_clients_end_the_fault_of_a_port(self):
-        """The server goes on refusing the daemon's SYNs, which have no timestamp, so only clients can show that it is back."""
+    def connects(self):
+        return body_of(self.client, self.address, self.port, timeout=1) is not None
+
+    @contextlib.contextmanager
+    def restarted_server(self):
+        """Yields the holder, which lists the port. The server goes on refusing the daemon's SYNs, which have no timestamp."""
         holder = self.serve_from_one(check=UNCHECKED)
         self.wait_served(self.address, port=self.port, within=WAIT_S)
-
-        def connects():
-            return body_of(self.client, self.address, self.port, timeout=1) is not None
-
         with self.filtered(self.one, f"tcp dport {self.port} tcp flags syn tcp option timestamp missing reject with tcp reset"):
             self.one.programs.stop()
-            wait_for(lambda: not connects() and standing(holder), WAIT_S, "a fault is listed")
+            wait_for(lambda: not self.connects() and standing(holder), WAIT_S, "a fault is listed")
             self.start(self.one)
-            wait_for(lambda: connects() and not standing(holder), WAIT_S, "the fault has left the list")
+            yield holder
+
+    def test_clients_end_the_fault_of_a_port(self):
+        with self.restarted_server() as holder:
+            wait_for(lambda: self.connects() and not standing(holder), WAIT_S, "the fault has left the list")
+
+    def test_single_clients_leave_the_fault_of_a_port(self):
+        """A server that refuses most clients also serves a few."""
+        with self.restarted_server() as holder:
+            for _ in range(4):
+                wait_for(self.connects, WAIT_S, "a client is served")
+                time.sleep(1.2)  # over a pass of the daemon's watch
+                self.assertTrue(standing(holder))
+
+    def test_clients_of_a_range_leave_the_fault_of_a_port(self):
+        holder = self.serve_from_one(ports=[{"published": 443}, {"published": f"{self.port}-{self.port + 99}"}], check=UNCHECKED)
+        wait_for(lambda: body_of(self.client, self.address, 443, timeout=1) is None and standing(holder), WAIT_S, "a fault is listed")
+        until = time.monotonic() + PASSES_S
+        while time.monotonic() < until:
+            self.assertTrue(self.connects())
+            self.assertTrue(standing(holder))
 
     def test_server_drops_the_source_after_serving(self):
         holder = self.serve_from_one()

@@ -5,6 +5,7 @@
  *   service NAME CHECKED ALONE BY_ARP NAMES_FRONTENDS CHECKS_FIRST_PORT     these five are 0 or 1
  *   check INTERVAL_MS BY_PING
  *   port PUBLISHED TARGET
+ *   range FIRST LAST
  *   frontend ADDRESS, source ADDRESS, gateway ADDRESS
  */
 #include "agent/supervisor/ways/itinerary.h"
@@ -81,8 +82,12 @@ static void print_ports(FILE *file, const struct static_service *s)
 	uint32_t count = 0;
 
 	for (const struct dp_port *p = s->ports; p < s->ports + s->port_count && count < ITINERARY_PORTS_MAX; p++) {
-		if (p->protocol != IPPROTO_TCP || p->last)
+		if (p->protocol != IPPROTO_TCP)
 			continue;
+		if (p->last) {
+			fprintf(file, "range %u %u\n", p->published, p->last);
+			continue;
+		}
 		fprintf(file, "port %u %u\n", p->published, p->target);
 		count++;
 	}
@@ -178,6 +183,8 @@ static void read_detail(struct itinerary_service *s, const char *line)
 	} else if (!strcmp(key, "check")) {
 		s->check_interval_ms = (uint32_t)strtoul(first, NULL, 10);
 		s->checks_by_ping = *second == '1';
+	} else if (!strcmp(key, "range")) {
+		s->has_range = true;
 	} else if (!strcmp(key, "port") && s->port_count < ITINERARY_PORTS_MAX) {
 		s->published[s->port_count] = (uint16_t)strtoul(first, NULL, 10);
 		s->targets[s->port_count++] = (uint16_t)strtoul(second, NULL, 10);

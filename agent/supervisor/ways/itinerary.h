@@ -28,6 +28,7 @@ struct itinerary_service {
 	bool names_frontends;                                                  /* else they are those of "vips" */
 	uint16_t published[ITINERARY_PORTS_MAX], targets[ITINERARY_PORTS_MAX]; /* of TCP, without ranges */
 	uint32_t port_count;
+	bool has_range; /* of TCP ports, beside those */
 	struct itinerary_addresses frontends, sources;
 	struct itinerary_addresses gateways; /* that move with the frontends, for nat; the best comes first */
 };

@@ -21,6 +21,7 @@ enum {
 	TURN_WAYS = 256, /* of a pass, beside those with a fault */
 	PASS_WAYS = TURN_WAYS + FAULTS_MAX,
 	ALLOWANCES = 4 * LB_SERVERS_MAX,
+	RECOVERY_STREAK = 8, /* handshakes. A server that refuses some must not pass for repaired */
 };
 _Static_assert((int)PASS_WAYS <= TRIAL_WAYS_MAX, "");
 
@@ -34,7 +35,8 @@ struct memory {
 	bool serves_clients;            /* although that shot is lost: its routes may cover only the real ones */
 	uint64_t completed, unanswered; /* its handshakes, at the last pass that found a fault */
 	uint64_t refused;
-	uint64_t stale; /* so many of the completed ones say nothing about this way */
+	uint64_t streak; /* so many have completed since one failed, while a port had a fault */
+	uint64_t stale;  /* so many of the completed ones say nothing about this way */
 };
 
 struct way_watch {
@@ -209,14 +211,14 @@ static bool serves_clients(const struct memory *memory, const struct lb_outcomes
 	return memory->serves_clients || now->completed > memory->completed;
 }
 
-/* The next knock may be minutes away. The outcomes are of the whole server, so they tell of a port only if it has no other. */
-static bool has_port_recovered(const struct way *way, const struct memory *memory, const struct lb_outcomes *now)
+/* The outcomes are of the whole server, so they tell of a port only if it has no other. */
+static uint64_t streak_of(const struct way *way, const struct memory *memory, const struct lb_outcomes *now)
 {
-	if (!way_has_bad_port(&memory->verdict) || way->service->port_count != 1)
-		return false;
-	if (now->refused > memory->refused || now->unanswered > memory->unanswered)
-		return false;
-	return now->completed > memory->completed;
+	if (!way_has_bad_port(&memory->verdict) || way->service->port_count != 1 || way->service->has_range)
+		return 0;
+	if (now->refused > memory->refused || now->unanswered > memory->unanswered || now->completed < memory->completed)
+		return 0;
+	return memory->streak + now->completed - memory->completed;
 }
 
 static void ask_clients(const struct pass *pass, struct way *way, struct memory *memory)
@@ -227,7 +229,8 @@ static void ask_clients(const struct pass *pass, struct way *way, struct memory 
 		return;
 	if (way->verdict.is_astray)
 		memory->serves_clients = serves_clients(memory, &now);
-	if (has_port_recovered(way, memory, &now))
+	memory->streak = streak_of(way, memory, &now);
+	if (memory->streak >= RECOVERY_STREAK) /* the next knock may be minutes away */
 		way->verdict.refusing_port = way->verdict.silent_port = 0;
 	memory->completed = now.completed;
 	memory->unanswered = now.unanswered;
