@@ -488,7 +488,9 @@ void settings_each_unused(const struct settings *s, void (*warn)(const char *tex
 {
 	static const char no_tls[] = "without a tcp:// --host, or a --page-addr beyond loopback";
 	static const char no_containers[] = "with --no-containers";
+	static const char token[] = "without a tcp:// --host, because the page asks for its token";
 	const bool lacks_tls = !serves_tcp(s) && !serves_page_to_others(s);
+	const bool asks_only_for_token = !lacks_tls && !serves_tcp(s) && s->page_token_file;
 	const struct {
 		const char *name, *condition;
 		bool is_unused;
@@ -498,6 +500,8 @@ void settings_each_unused(const struct settings *s, void (*warn)(const char *tex
 	    {"tlscacert", no_tls, lacks_tls && s->tls_ca},
 	    {"tlscert", no_tls, lacks_tls && s->tls_certificate},
 	    {"tlskey", no_tls, lacks_tls && s->tls_key},
+	    {"tlsverify", token, asks_only_for_token && s->tls_verify},
+	    {"tlscacert", token, asks_only_for_token && s->tls_ca},
 	    {"crun", no_containers, s->no_containers && strcmp(s->crun, "crun") != 0},
 	    {"cgroup-parent", no_containers, s->no_containers && s->cgroup_parent},
 	    {"node-generic-resource", no_containers, s->no_containers && s->generic_resources[0]},

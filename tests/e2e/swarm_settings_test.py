@@ -95,6 +95,7 @@ class SettingsTest(unittest.TestCase):
                               (TLS, ["tlsverify", "tlscacert", "tlscert", "tlskey"]),
                               ([*TLS, "--host", "tcp://127.0.0.1:2376"], []),
                               ([*TLS, "--page-addr", "0.0.0.0:9324"], []),
+                              ([*TLS, "--page-addr", "0.0.0.0:9324", "--page-token-file", "token"], ["tlsverify", "tlscacert"]),
                               (CONTAINERS, []),
                               ([*CONTAINERS, "--no-containers"], ["crun", "cgroup-parent", "node-generic-resource"])):
             with self.subTest(words):
