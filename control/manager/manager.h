@@ -87,7 +87,7 @@ struct manager_outcome {
 	int err; /* 0: it is in the log; -ENOLINK: no leader, it is not; -ETIMEDOUT: it may yet be;
 		  * -EMSGSIZE, -ENOMEM: it is not; -ESHUTDOWN: the manager closes, it may yet be */
 	uint64_t index;          /* of the entry; manager_view holds it */
-	size_t count;            /* of the transaction's changes */
+	size_t count;            /* of the transaction's changes; 0 with an err */
 	const uint8_t *outcomes; /* enum store_outcome of each */
 };
 typedef void manager_propose_done(void *context, const struct manager_outcome *outcome);

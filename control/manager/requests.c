@@ -165,12 +165,14 @@ static void answer_arrived(struct manager *manager)
 {
 	struct request *first;
 
-	while ((first = first_of(manager, REQUEST_ARRIVED)) &&
-	       store_view_index(manager_view(manager)) >= first->index)
-		request_answer(first, &(struct manager_outcome){.err = first->err,
-								.index = first->index,
-								.count = first->count,
-								.outcomes = first->outcomes});
+	while ((first = first_of(manager, REQUEST_ARRIVED)) && store_view_index(manager_view(manager)) >= first->index) {
+		const struct manager_outcome outcome = {.index = first->index, .count = first->count, .outcomes = first->outcomes};
+
+		if (first->err)
+			request_answer_error(first, first->err);
+		else
+			request_answer(first, &outcome);
+	}
 }
 
 uint64_t requests_tick(struct manager *manager)

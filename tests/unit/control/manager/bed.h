@@ -305,8 +305,10 @@ static void answered(void *context, const struct manager_outcome *outcome)
 
 	answer->count++;
 	answer->err = outcome->err;
-	if (outcome->err)
+	if (outcome->err) {
+		assert_int_equal(outcome->count, 0);
 		return;
+	}
 	answer->outcome = outcome->outcomes[0];
 	answer->index = outcome->index;
 }

@@ -330,6 +330,22 @@ static void it_goes_on_without_its_leader(void **state)
 	assert_int_equal(store_count(manager_view(hosts[1].manager), STORE_TASK), 6);
 }
 
+static void a_proposal_that_is_lost_with_its_leader_has_no_outcomes(void **state)
+{
+	struct host *was, *follower;
+	struct answer answer;
+
+	(void)state;
+	open_all();
+	was = leader();
+	follower = other_than(was);
+	serve(follower, "web", 1); /* opens its link to the leader */
+	put_service(follower, "db", 1, &answer);
+	close_host(was);
+	assert_true(holds(has_answer, &answer));
+	assert_int_equal(answer.err, -ETIMEDOUT);
+}
+
 static void without_a_quorum_nothing_is_promised(void **state)
 {
 	struct answer proposal, read = {0};
@@ -555,22 +571,17 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(a_cluster_begins_with_one, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(a_restart_changes_nothing, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(who_waits_when_it_closes_is_answered, set_up,
-					    tear_down),
-	    cmocka_unit_test_setup_teardown(a_loop_begins_anew_where_it_missed_something, set_up,
-					    tear_down),
+	    cmocka_unit_test_setup_teardown(who_waits_when_it_closes_is_answered, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(a_loop_begins_anew_where_it_missed_something, set_up, tear_down),
 	    cmocka_unit_test(time_never_goes_back),
-	    cmocka_unit_test_setup_teardown(a_follower_takes_what_the_leader_does, set_up,
-					    tear_down),
+	    cmocka_unit_test_setup_teardown(a_follower_takes_what_the_leader_does, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(it_goes_on_without_its_leader, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(without_a_quorum_nothing_is_promised, set_up,
-					    tear_down),
+	    cmocka_unit_test_setup_teardown(a_proposal_that_is_lost_with_its_leader_has_no_outcomes, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(without_a_quorum_nothing_is_promised, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(one_goes_on_alone, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(those_left_behind_do_not_take_it_back, set_up,
-					    tear_down),
+	    cmocka_unit_test_setup_teardown(those_left_behind_do_not_take_it_back, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(only_managers_propose, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(the_log_is_sealed_with_the_newest_key, set_up,
-					    tear_down),
+	    cmocka_unit_test_setup_teardown(the_log_is_sealed_with_the_newest_key, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(the_chain_of_commits_is_short, set_up, tear_down),
 	};
 
