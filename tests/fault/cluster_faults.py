@@ -5,6 +5,7 @@ Three nodes whose daemons are killed at random moments (-9, manager and agents) 
 updated and removed, and the cluster itself is changed. Now and then a container's monitor or crun is killed too, mostly
 in the middle of a start. Afterwards
 
+- no daemon has ended by itself;
 - what is wanted, what runs and what is in every node's tables are the same;
 - the tasks of services that nobody touched are the very ones that they were (unless, by the seed, nodes are written off
   after 3 s of silence, as is the default, and some deserve it);
@@ -177,6 +178,13 @@ def be_patient(cluster):
         raise Wrong(f"swarm update: {status} {answer}")
 
 
+def check_daemons(lab):
+    """The killer's next restart would hide a crash."""
+    for host in lab.hosts:
+        if not host.engine.running:
+            raise Wrong(f"the daemon of {host.name} ended by itself, with {host.engine.process.returncode}")
+
+
 class Killer:
     def __init__(self, lab, seed, spared):
         self.lab, self.random, self.spared = lab, random.Random(seed), "|".join(spared)
@@ -187,6 +195,7 @@ class Killer:
         victim = self.random.choice(self.lab.hosts)
         if self.random.random() < 0.2:
             self.slay(victim)
+        check_daemons(self.lab)
         if self.random.random() < 0.9:
             victim.engine.kill()
             self.counts["daemons killed"] += 1
@@ -246,6 +255,7 @@ def run(seconds, managers, seed, say=lambda text: None):
             user.join()
             if user.error:
                 raise user.error
+            check_daemons(lab)
             settle(lambda: wanted_and_running(cluster), "wanted state = running state = tables")
             user.look()
             if patient and calm != (now := calm_tasks(cluster)):
