@@ -304,6 +304,8 @@ class Lab:
                 signal.signal(signal.SIGINT, ctrl_c)
                 for number, handler in self._old_handlers.items():
                     signal.signal(number, handler)
+        if crashed := [f"{machine.name}: {line}" for machine in self.machines for line in machine.crashes]:
+            raise AssertionError("a program crashed:\n" + "\n".join(crashed))
         if loop_watch.is_fault(held):
             raise AssertionError("others had to wait for a daemon:\n" + "\n".join(held))
 

@@ -5,7 +5,7 @@ import signal
 import subprocess
 import threading
 
-from . import stats
+from . import crashes, stats
 from .capture import Capture
 from .flows import run_flows
 from .namespace import Namespaces
@@ -57,12 +57,14 @@ def _words(command):
 
 class Machine:
     """
-    name    its host name;  ip  its address on its network (None for the switch)
+    name     its host name;  ip  its address on its network (None for the switch)
+    crashes  of Fairlead's programs, over all boots; complete after close()
     """
     group = None  # of cgroup2, where it has one of its own
 
     def __init__(self, lab, name, ip=None):
         self.lab, self.name, self.ip = lab, name, ip
+        self.crashes = []
         self.boot()
 
     @property
@@ -85,8 +87,14 @@ class Machine:
             command = ["sh", "-c", command]
         with self._lock:
             child = self.spaces.popen([str(word) for word in command], **options)
-            self._children = [other for other in self._children if other.poll() is None] + [child]
+            self._forget_ended()
+            self._children.append(child)
         return child
+
+    def _forget_ended(self):
+        ended = [child for child in self._children if child.poll() is not None]
+        self.crashes += crashes.findings(ended)
+        self._children = [child for child in self._children if child not in ended]
 
     def run(self, command, check=True, timeout=60, input=None, **options):
         """Runs a command to its end: a CompletedProcess with text; CommandError if it fails."""
@@ -184,6 +192,7 @@ class Machine:
             self.spaces.kill()
         for child in self._children:
             child.wait()
+        self._forget_ended()
         self.spaces.close()
 
     def release(self):

@@ -8,6 +8,7 @@ import concurrent.futures
 import hashlib
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -295,6 +296,39 @@ class LoopWatchTest(unittest.TestCase):
         lab.host(1).engine.log_path.write_text("event loop held for 60 ms of CPU time: +0x0\n" * 2)
         self.assertRaisesRegex(AssertionError, "host1: event loop held for 60 ms", lab.close)
         self.assertEqual(leftovers(lab.name), [])
+
+
+class CrashTest(unittest.TestCase):
+    def setUp(self):
+        self.lab = Lab(hosts=1, clients=0)
+        self.addCleanup(self.lab.close)
+        self.host = self.lab.host(1)
+
+    def end(self, name, number):
+        """Starts a program with this name, and ends it by a signal."""
+        program = self.lab.dir / name
+        shutil.copy(shutil.which("sleep"), program)
+        process = self.host.popen([program, "60"], cwd=self.lab.dir)
+        process.send_signal(number)
+        self.assertEqual(process.wait(), -number)
+
+    def test_a_crash_fails_the_lab(self):
+        self.end("fairleadd", signal.SIGSEGV)
+        self.assertRaisesRegex(AssertionError, r"host1: \S+/fairleadd 60: SIGSEGV$", self.lab.close)
+        self.assertEqual(leftovers(self.lab.name), [])
+
+    def test_neither_a_restart_nor_a_reboot_hides_it(self):
+        self.end("fairleadd", signal.SIGABRT)
+        self.end("fairleadd", signal.SIGTERM)
+        self.lab.power_off(self.host)
+        self.lab.power_on(self.host)
+        self.assertRaisesRegex(AssertionError, r"crashed:\nhost1: \S+/fairleadd 60: SIGABRT$", self.lab.close)
+
+    def test_a_kill_and_another_programs_crash_do_not(self):
+        self.end("fairleadd", signal.SIGKILL)
+        self.end("nginx", signal.SIGSEGV)
+        self.host.close()
+        self.assertEqual(self.host.crashes, [])
 
 
 if __name__ == "__main__":
