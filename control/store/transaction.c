@@ -23,6 +23,7 @@ struct transaction {
 	uint8_t *bytes;
 	size_t size, capacity;
 	size_t count;
+	int64_t time;
 };
 
 static int reserve(struct transaction *transaction, size_t size)
@@ -55,8 +56,10 @@ struct transaction *transaction_new(int64_t time, bool atomic)
 		free(transaction);
 		return NULL;
 	}
-	if (transaction)
+	if (transaction) {
 		transaction->size = fl__transaction_proposal__pack(&head, transaction->bytes);
+		transaction->time = time;
+	}
 	return transaction;
 }
 
@@ -71,6 +74,7 @@ struct transaction *transaction_copy(const struct transaction *transaction)
 	memcpy(copy->bytes, transaction->bytes, transaction->size);
 	copy->size = transaction->size;
 	copy->count = transaction->count;
+	copy->time = transaction->time;
 	return copy;
 }
 
@@ -150,6 +154,11 @@ int transaction_delete(struct transaction *transaction, enum store_table table, 
 	change.table = table;
 	change.id = (char *)(uintptr_t)id;
 	return append(transaction, &change);
+}
+
+int64_t transaction_time(const struct transaction *transaction)
+{
+	return transaction->time;
 }
 
 size_t transaction_count(const struct transaction *transaction)

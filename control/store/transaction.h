@@ -34,6 +34,7 @@ int transaction_update(struct transaction *transaction, const ProtobufCMessage *
 int transaction_delete(struct transaction *transaction, enum store_table table, const char *id,
 		       uint64_t version);
 
+int64_t transaction_time(const struct transaction *transaction);
 size_t transaction_count(const struct transaction *transaction); /* of changes */
 /* What is to be proposed; good until the next call. */
 const void *transaction_bytes(const struct transaction *transaction, size_t *size);

@@ -172,6 +172,7 @@ LONGER = (
     "e2e/deny_test.OlderNodeTest",  # mesh_balancing
     "e2e/deny_test.StaticTest",  # ClusterTest
     "e2e/log_test.StaticPairTest",  # ClusterTest, static_mode
+    "e2e/lost_leader_test",  # unit test manager
     "e2e/failover_test.OldPeerTest",  # upgrade_test
     "e2e/failover_test.PairTest.test_nodes_reboot_*",  # test_holder_loses_power
     "e2e/failover_test.PairTest.test_router_stays_*",  # test_orderly_stop_loses_no_new_connection

@@ -224,6 +224,7 @@ static void on_proposed(void *context, const struct manager_outcome *outcome, ui
 {
 	struct job *job = context;
 
+	job->is_in_doubt = outcome->err == -ETIMEDOUT || outcome->err == -ESHUTDOWN;
 	if (job_lacks_leader(job, outcome->err))
 		return;
 	if (outcome->count && *outcome->outcomes == STORE_DONE) {

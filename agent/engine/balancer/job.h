@@ -16,6 +16,7 @@ struct job {
 	change_planner *planner; /* NULL: it only reads, or has committed */
 	struct change change;
 	bool is_dry_run, has_begun, is_client_gone;
+	bool is_in_doubt; /* the last proposal may or may not be stored */
 	int conflicts;
 	uint64_t number; /* of the stored change in the history; 0: none */
 	uv_work_t work;

@@ -81,6 +81,10 @@ void verify_end(struct job *job, const char *obstacle)
 		message = json_sprintf("%s; change %lld has been undone", failure, number);
 	else if (is_stored)
 		message = json_sprintf("%s; change %lld is being undone: %s", failure, number, obstacle);
+	else if (job->is_in_doubt)
+		message = json_sprintf("%s; change %lld may still be in force, because no leader has confirmed its undo; "
+				       "see: fairlead history",
+				       failure, number);
 	else
 		message =
 		    json_sprintf("%s; change %lld stays in force, because its undo has failed: %s", failure, number, obstacle);

@@ -11,6 +11,7 @@ enum { RACES_MAX = 1000 };
 struct recorded {
 	struct engine *engine;
 	struct transaction *change;
+	struct transaction *whole; /* the last proposal, if it has the record; else NULL */
 	struct history_draft draft;
 	uint64_t number;
 	unsigned int races;
@@ -30,15 +31,15 @@ static void finish(struct recorded *r, int err, uint8_t outcome)
 	}
 	r->done(r->context, &(struct manager_outcome){.err = err, .count = !err, .outcomes = &outcome}, number);
 	transaction_free(r->change);
+	transaction_free(r->whole);
 	history_draft_clear(&r->draft);
 	free(r);
 }
 
 static void attempt(struct recorded *r);
 
-static void on_proposed(void *context, const struct manager_outcome *outcome)
+static void take_outcome(struct recorded *r, const struct manager_outcome *outcome)
 {
-	struct recorded *r = context;
 	size_t failed = 0;
 
 	while (failed < outcome->count && (outcome->outcomes[failed] == STORE_DONE || outcome->outcomes[failed] == STORE_ABANDONED))
@@ -61,12 +62,54 @@ static void on_proposed(void *context, const struct manager_outcome *outcome)
 	}
 }
 
+/* NULL: no change has that number yet, or later ones have pushed it out. */
+static const Fl__Volume *find_record(const struct history *history, uint64_t number)
+{
+	for (size_t i = 0; i < history->count; i++)
+		if (history->at[i]->record->number == number)
+			return history->at[i];
+	return NULL;
+}
+
+/* A conflict may be one with the first copy. The record's time tells that from another change with the same number. */
+static void on_repeated(void *context, const struct manager_outcome *outcome)
+{
+	struct recorded *r = context;
+	struct history history;
+	const Fl__Volume *record;
+
+	if (outcome->err || !r->engine->manager) {
+		finish(r, -ETIMEDOUT, STORE_INVALID);
+		return;
+	}
+	history = history_of(manager_view(r->engine->manager));
+	record = find_record(&history, r->number);
+	if (record && record->created_at == transaction_time(r->whole))
+		finish(r, 0, STORE_DONE);
+	else if (record || history.head->last < r->number)
+		take_outcome(r, outcome);
+	else
+		finish(r, -ETIMEDOUT, STORE_INVALID);
+}
+
+/* Both copies create the same record, so the store takes at most one. */
+static void on_proposed(void *context, const struct manager_outcome *outcome)
+{
+	struct recorded *r = context;
+
+	if (outcome->err == -ETIMEDOUT && r->whole && r->engine->manager)
+		manager_propose(r->engine->manager, r->whole, on_repeated, r);
+	else
+		take_outcome(r, outcome);
+}
+
 static void attempt(struct recorded *r)
 {
 	struct manager *manager = r->engine->manager;
 	struct transaction *whole = r->is_stored ? transaction_new(clock_wall_ns(), true) : transaction_copy(r->change);
 	int err = manager ? -ENOMEM : -ESHUTDOWN;
 
+	transaction_free(steal_ptr(&r->whole));
 	if (manager && whole)
 		err = history_append(manager_view(manager), &r->draft, whole, &r->number);
 	if (err == -ENOSPC && !r->is_stored) {
@@ -76,6 +119,8 @@ static void attempt(struct recorded *r)
 		finish(r, err, STORE_DONE);
 	} else {
 		manager_propose(manager, whole, on_proposed, r);
+		if (r->number)
+			r->whole = steal_ptr(&whole);
 	}
 	transaction_free(whole);
 }

@@ -4,6 +4,9 @@
 /*
  * Proposes a change together with its record in the history. All changes compete for the next number, so after losing that race it
  * proposes again by itself. The caller sees only the conflicts of its own objects.
+ *
+ * If the leader does not answer, it proposes the same once more, and the history then tells whether the change is stored.
+ * -ETIMEDOUT remains if that gets no answer either, or if the change has no record in its transaction.
  */
 #include "control/engine/cluster/engine.h"
 
