@@ -126,11 +126,11 @@ class SeveralFailingServers(FailingServers):
             self.wait_served(self.address, port=self.port, within=START_S)
             self.leave_only(self.one)
             self.one.programs.kill()
-            self.start(self.two)
             asking = self.enterContext(make_socket(self.client, address=any_address(self.address)))
             with self.only_first_syn(asking.getsockname()[1]):
                 asking.setblocking(False)
                 asking.connect_ex((self.address, self.port))
+                self.start(self.two)  # any earlier, a probe could bring it back in time for the first SYN
                 wait_for(lambda: self.states() == ["ejected", "active"], WAIT_S, "the first server has refused the client")
                 self.start(self.one)
                 self.leave_only(self.one)
