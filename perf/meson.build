@@ -53,8 +53,9 @@ install_data(configure_file(input: 'lab.sh.in', output: 'installed-lab', configu
 install_data('all.py', 'balancers.py', 'cluster.py', 'compare.py', 'contenders.py', 'cost.py', 'dns.py', 'end_to_end.py',
   'figures.py', 'links.py', 'needs.py', 'overlay.py', 'pages.py', 'servers.py', 'versus.py', install_dir: bench_scripts)
 install_subdir('e2e', install_dir: bench_scripts, exclude_directories: '__pycache__')
-foreach module : ['__init__', 'bundle', 'capture', 'cleanup', 'daemon', 'dockercli', 'engine', 'flows', 'group', 'host', 'image',
-    'lab', 'loop_watch', 'machine', 'namespace', 'overlays', 'ports', 'screen', 'servers', 'stats', 'task', 'tools', 'waiting']
+foreach module : ['__init__', 'bundle', 'capture', 'cleanup', 'crashes', 'daemon', 'dockercli', 'engine', 'flows', 'group', 'host',
+    'image', 'lab', 'loop_watch', 'machine', 'namespace', 'overlays', 'ports', 'screen', 'servers', 'stats', 'task', 'tools',
+    'waiting']
   install_data('../tests/lab' / module + '.py', install_dir: bench_scripts / 'lab')
 endforeach
 bench_helper = {'install': true, 'install_dir': bench_libexec}
