@@ -15,9 +15,18 @@ enum {
 	SLICE_ENTRIES = 1 << 16, /* the thread has its copies to send, too */
 };
 
-/* A TIME-WAIT answers as a connection does. The last two rounds meet its end, and that of a firewall's memory of one. */
-static const uint32_t round_begins_ms[] = {0, 8000, 16000, 24000, 64000, 128000};
-enum { ROUNDS = sizeof(round_begins_ms) / sizeof(round_begins_ms[0]) };
+/*
+ * Linux answers one probe or keep-alive in 500 ms, and a near server's third retransmission comes after 840 ms. If an answer is
+ * lost, one of the proving rounds falls between those two times.
+ * A TIME-WAIT answers as a connection does. The last two rounds meet its end, and that of a firewall's memory of one.
+ */
+static const uint32_t round_begins_ms[] = {0, 300, 600, 8000, 16000, 24000, 64000, 128000};
+enum { PROVING_ROUNDS = 3, ROUNDS = sizeof(round_begins_ms) / sizeof(round_begins_ms[0]) };
+
+static bool is_cleaning(const struct sync_probes *probes)
+{
+	return probes->round >= PROVING_ROUNDS;
+}
 
 void sync_probes_begin(struct sync_probes *probes, uint64_t at_ms)
 {
@@ -94,7 +103,7 @@ static bool gets_replies(const struct copies *c, const struct sync_sources *sour
  */
 static bool may_harm_server(const struct sync_probes *probes, const struct copies *c, uint64_t word)
 {
-	const bool has_asked_client = probes->round > 1;
+	const bool has_asked_client = probes->round > PROVING_ROUNDS;
 
 	if (!(word & LB_CONN_FINS))
 		return false;
@@ -105,7 +114,7 @@ static bool may_harm_server(const struct sync_probes *probes, const struct copie
 static void probe_both_ends(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources, uint32_t index,
 			    bool is_unproven)
 {
-	const bool cleans = probes->round > 0;
+	const bool cleans = is_cleaning(probes);
 	struct entry reply, client;
 
 	if (!is_unproven && !(cleans && probes->asks_clients && is_noted(probes, index)))
@@ -163,7 +172,7 @@ static void send_slice(struct sync_probes *probes, const struct copies *c, const
 			continue;
 		if (word & LB_CONN_REPLY)
 			probe_both_ends(probes, c, sources, index, word & LB_CONN_UNPROVEN);
-		else if (lost_origins && probes->round > 0 && probes->asks_clients)
+		else if (lost_origins && is_cleaning(probes) && probes->asks_clients)
 			probe_client_alone(probes, c, lost_origins, index);
 	}
 }
@@ -173,8 +182,13 @@ static void end_pass(struct sync_probes *probes, uint64_t now_ms)
 	inject_close(&probes->sockets);
 	probes->next = 0;
 	probes->next_burst_ms = now_ms + ANSWER_MS;
-	probes->asks_clients = !probes->asks_clients;
-	if (probes->asks_clients || ++probes->round < ROUNDS)
+	if (!probes->asks_clients) {
+		probes->asks_clients = true;
+		return;
+	}
+	probes->round++;
+	probes->asks_clients = !is_cleaning(probes); /* the data plane still has the servers' numbers */
+	if (probes->round < ROUNDS)
 		return;
 	probes->began_ms = 0;
 	forget_inherited(probes);

@@ -114,6 +114,24 @@ def pinned_entry(site, machine):
 
 
 @contextmanager
+def first_acks_lost(site):
+    """The clients' bare ACKs, for 100 ms after the next node's first announcement."""
+    announcement, = switch.gratuitous(site.address)
+    site.lab.switch.run(["nft", "-f", "-"], input=f"""table bridge acks {{
+        set moved {{ type ifname; flags dynamic, timeout; timeout 100ms; }}
+        chain frames {{
+            type filter hook forward priority 0;
+            iifname != "{site.holder.host.name}" oifname "router" {announcement} \\
+                limit rate 1/hour burst 1 packets add @moved {{ oifname }}
+            iifname @moved tcp flags == ack drop
+        }}
+    }}
+    """)
+    yield site.note("  the switch will lose the clients' first ACKs after a move")
+    site.lab.switch.run("nft delete table bridge acks")
+
+
+@contextmanager
 def _default_route_changed(site, node, change, effect):
     family = "-6" if ":" in site.address else "-4"
     route = node.host.output(f"ip {family} route show default")

@@ -382,6 +382,15 @@ def pinned_router(site):
                 time.sleep(LONG_S)
 
 
+@scene()
+def lost_proofs(site):
+    """The holder stops in order, and the successor does not get the clients' answers to its first probes."""
+    time.sleep(LONG_S)  # for enough connections whose server speaks first
+    with event(site, "the holder stops, and the clients' first answers are lost", ORDERLY):
+        with faults.first_acks_lost(site), faults.stopped(site, site.holder):
+            time.sleep(BRIEF_S)
+
+
 @scene(forward="dr")
 def late_router(site):
     """With dr, the holder stops in order, and the router follows some seconds later."""
