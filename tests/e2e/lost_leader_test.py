@@ -14,6 +14,7 @@ from failover import SOURCES
 from premises import WAIT_S
 from rollback_test import CLOSED, TCP, Changes, with_target
 from support import wait_for
+from lab import switch
 from lab.members import START_S
 
 CLUSTER_PORT = 2377
@@ -56,19 +57,12 @@ class LostLeaderTest(Changes, unittest.TestCase):
         """From the next proposal on. Earlier, the follower would miss the pings and connect anew."""
         ways = {"proposal": f"ip saddr {self.follower.ip} tcp sport {self.port}",
                 "reply": f"ip daddr {self.follower.ip} tcp dport {self.port}"}
-        self.lab.switch.run(["nft", "-f", "-"], input=f"""table bridge cut {{
-            set seen {{ type inet_proto; flags dynamic; }}
-            chain frames {{
-                type filter hook forward priority 0;
-                {ways["proposal"]} meta length > {PING_BYTES_MAX} add @seen {{ ip protocol }}
-                {ways[direction]} ip protocol @seen drop
-            }}
-        }}
-        """)
-        self.addCleanup(self.lab.switch.run, "nft delete table bridge cut")
+        rules = [f"{ways['proposal']} meta length > {PING_BYTES_MAX} add @seen {{ ip protocol }}",
+                 f"{ways[direction]} ip protocol @seen drop"]
+        self.table = self.enterContext(switch.filtering(self.lab, ["set seen { type inet_proto; flags dynamic; }"], rules))
 
     def wait_proposed(self):
-        wait_for(lambda: "elements" in self.lab.switch.output("nft list set bridge cut seen"), WAIT_S, "the follower proposes")
+        wait_for(lambda: "elements" in self.lab.switch.output(f"nft list set {self.table} seen"), WAIT_S, "the follower proposes")
 
     def begin(self, *words, **options):
         return self.pool.submit(self.run_on, self.follower, *words, **options)

@@ -37,17 +37,18 @@ def between(senders, receivers, matches):
 
 
 @contextlib.contextmanager
-def dropping(lab, matches, percent=100):
-    """Each frame has one draw, even if it fits several matches."""
+def filtering(lab, definitions, rules):
+    """Runs the rules on each frame. definitions: the sets and chains that they name. Yields the table, as nft names it."""
     table = f"bridge loss{next(_tables)}"
-    chance = f"numgen random mod 100 < {percent}" if percent < 100 else ""
-    lines = [f"add table {table}",
-             f"add chain {table} lossy",
-             f"add rule {table} lossy {chance} drop",
-             f"add chain {table} frames {{ type filter hook forward priority 0; }}",
-             *(f"add rule {table} frames {match} goto lossy" for match in matches)]
+    lines = [f"table {table} {{", *definitions, "chain frames {", "type filter hook forward priority 0;", *rules, "}", "}"]
     lab.switch.run(["nft", "-f", "-"], input="\n".join(lines) + "\n")
     try:
-        yield
+        yield table
     finally:
         lab.switch.run(f"nft delete table {table}")
+
+
+def dropping(lab, matches, percent=100):
+    """Each frame has one draw, even if it fits several matches."""
+    chance = f"numgen random mod 100 < {percent}" if percent < 100 else ""
+    return filtering(lab, [f"chain lossy {{ {chance} drop; }}"], [f"{match} goto lossy" for match in matches])

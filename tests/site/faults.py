@@ -117,18 +117,11 @@ def pinned_entry(site, machine):
 def first_acks_lost(site):
     """The clients' bare ACKs, for 100 ms after the next node's first announcement."""
     announcement, = switch.gratuitous(site.address)
-    site.lab.switch.run(["nft", "-f", "-"], input=f"""table bridge acks {{
-        set moved {{ type ifname; flags dynamic, timeout; timeout 100ms; }}
-        chain frames {{
-            type filter hook forward priority 0;
-            iifname != "{site.holder.host.name}" oifname "router" {announcement} \\
-                limit rate 1/hour burst 1 packets add @moved {{ oifname }}
-            iifname @moved tcp flags == ack drop
-        }}
-    }}
-    """)
-    yield site.note("  the switch will lose the clients' first ACKs after a move")
-    site.lab.switch.run("nft delete table bridge acks")
+    once = "limit rate 1/hour burst 1 packets"
+    rules = [f'iifname != "{site.holder.host.name}" oifname "router" {announcement} {once} add @moved {{ oifname }}',
+             "iifname @moved tcp flags == ack drop"]
+    with switch.filtering(site.lab, ["set moved { type ifname; flags dynamic, timeout; timeout 100ms; }"], rules):
+        yield site.note("  the switch will lose the clients' first ACKs after a move")
 
 
 @contextmanager
