@@ -10,6 +10,7 @@ A veth polls each packet alone, and hands skbs on before XDP frames. Both hide t
 So the node's link defers its polls, and the switch forwards the node's frames for the server by XDP.
 """
 import collections
+import contextlib
 import os
 import resource
 import signal
@@ -19,7 +20,7 @@ import unittest
 from arrivals import Arrivals
 from dpdk_test import DPDK, needs_dpdk
 from support import Http, start_lab, wait_for
-from lab import tools
+from lab import switch, tools
 from lab.servers import VIP, VIP6, Farm, service
 
 IS_LONG = bool(os.environ.get("FL_LONG"))
@@ -79,11 +80,11 @@ class Bursts:
 
     @classmethod
     def model_nic(cls):
-        switch, program = cls.lab.switch, cls.lab.static / "redirect.o"
-        port = switch.output(f"cat /sys/class/net/{cls.web.name}/ifindex")
-        switch.run(["clang-19", "-O2", "-target", "bpf", f"-DPORT={port}", f"-DLAST_BYTE={cls.web.ip.split('.')[3]}", "-x", "c", "-c", "-",
+        bridge, program = cls.lab.switch, cls.lab.static / "redirect.o"
+        port = bridge.output(f"cat /sys/class/net/{cls.web.name}/ifindex")
+        bridge.run(["clang-19", "-O2", "-target", "bpf", f"-DPORT={port}", f"-DLAST_BYTE={cls.web.ip.split('.')[3]}", "-x", "c", "-c", "-",
                     "-o", program], input=REDIRECT)
-        switch.run(f"ip link set {cls.node.name} xdpdrv obj {program} sec xdp")
+        bridge.run(f"ip link set {cls.node.name} xdpdrv obj {program} sec xdp")
         # Linux 6.18 redirects to a veth only if its peer has got GRO while it was up.
         cls.web.run("ethtool -K eth0 gro off && ethtool -K eth0 gro on")
         cls.node.run(POLL_IN_BATCHES)
@@ -100,18 +101,27 @@ class Bursts:
     def throttle(self, rate):
         self.lab.router.run(f"tc qdisc replace dev {self.client.name} root handle 1: tbf rate {rate} burst 1600 limit 4000000")
 
+    def first_syns_only(self):
+        """
+        If Linux has answered a SYN with a cookie, it may give its repetition another number. It then cannot complete the handshake,
+        with or without the header. A client repeats its SYN if the router holds the cookie back for a second, as on a busy machine.
+        """
+        syn = 'iifname "router" tcp flags == syn'
+        return switch.filtering(self.lab, ["set seen { type inet_service; flags dynamic; }"],
+                                [f"{syn} tcp sport @seen drop", f"{syn} add @seen {{ tcp sport }}"])
+
     def stall(self, address, port, padding):
         """The lab has no round trip time, so the router holds the SYN-ACKs back until all SYNs are out."""
         before = self.web.snmp()
         self.throttle("32kbit")
         self.nginx.send_signal(signal.SIGSTOP)
-        with Arrivals(self.client, address, port, AT_ONCE, CLIENTS, padding) as arrivals:
-            try:
+        with contextlib.ExitStack() as stalled:
+            stalled.callback(self.nginx.send_signal, signal.SIGCONT)
+            stalled.enter_context(self.first_syns_only())
+            with Arrivals(self.client, address, port, AT_ONCE, CLIENTS, padding) as arrivals, stalled:
                 wait_for(lambda: len(arrivals.all) == CLIENTS, WAIT_S, "all clients have sent a SYN")
                 self.throttle("20mbit")
                 time.sleep(STALL_S)
-            finally:
-                self.nginx.send_signal(signal.SIGCONT)
         for counter in ("TcpExtListenOverflows", "TcpExtSyncookiesSent"):
             self.assertGreater(self.web.snmp(counter), before[counter], counter)
         return self.results(arrivals, port, padding)
