@@ -329,6 +329,8 @@ class ElsewhereTest(unittest.TestCase):
             is_now("inactive", 0)
             self.host.docker("swarm", "init")
             is_now("active/manager", 1)
+            # The daemon's end waits for the verifier, which can take longer than that end may.
+            wait_for(lambda: stream.topics["state"]["cluster"]["traffic"], 120, "the data plane is loaded")
             self.host.docker("swarm", "leave", "--force")
             is_now("inactive", 0)
             self.assertEqual(self.host.engine.stop(), 0)
