@@ -17,7 +17,7 @@ enum {
 
 /*
  * Linux answers one probe or keep-alive in 500 ms, and a near server's third retransmission comes after 840 ms. If an answer is
- * lost, one of the proving rounds falls between those two times.
+ * lost within 100 ms of the first round, the round at 600 ms falls between those two times.
  * A TIME-WAIT answers as a connection does. The last two rounds meet its end, and that of a firewall's memory of one.
  */
 static const uint32_t round_begins_ms[] = {0, 300, 600, 8000, 16000, 24000, 64000, 128000};
