@@ -17,11 +17,13 @@ enum {
 
 /*
  * Linux answers one probe or keep-alive in 500 ms, and a near server's third retransmission comes after 840 ms. If an answer is
- * lost within 100 ms of the first round, the round at 600 ms falls between those two times.
- * A TIME-WAIT answers as a connection does. The last two rounds meet its end, and that of a firewall's memory of one.
+ * lost within 100 ms of the first round, the third round falls between those two times.
  */
-static const uint32_t round_begins_ms[] = {0, 300, 600, 8000, 16000, 24000, 64000, 128000};
-enum { PROVING_ROUNDS = 3, ROUNDS = sizeof(round_begins_ms) / sizeof(round_begins_ms[0]) };
+enum { PROVING_ROUNDS = 3, PROVING_PAUSE_MS = 300 };
+
+/* A TIME-WAIT answers as a connection does. The last two rounds meet its end, and that of a firewall's memory of one. */
+static const uint32_t cleaning_begins_ms[] = {8000, 16000, 24000, 64000, 128000};
+enum { ROUNDS = PROVING_ROUNDS + sizeof(cleaning_begins_ms) / sizeof(cleaning_begins_ms[0]) };
 
 static bool is_cleaning(const struct sync_probes *probes)
 {
@@ -32,6 +34,7 @@ void sync_probes_begin(struct sync_probes *probes, uint64_t at_ms)
 {
 	probes->began_ms = MAX(probes->began_ms, at_ms);
 	probes->round = probes->next = 0;
+	probes->next_burst_ms = 0;
 	probes->asks_clients = false;
 }
 
@@ -151,10 +154,16 @@ static void probe_client_alone(struct sync_probes *probes, const struct copies *
 	probe_client(probes, c, &client);
 }
 
-/* A server's denial has the probe's numbers, so the client does not know of it yet. Its answers will earn it a reset. */
+/* One end's denial has the probe's numbers, so the other end does not know of it yet. Its answers will earn it a reset. */
 static bool may_have_an_end(const struct sync_probes *probes, uint32_t index, uint64_t word)
 {
-	return lb_conn_is_open(word) || (probes->asks_clients && (word & LB_CONN_ABORTED) && is_noted(probes, index));
+	if (lb_conn_is_open(word))
+		return true;
+	if (!(word & LB_CONN_RESET) || !is_noted(probes, index))
+		return false;
+	if (word & LB_CONN_ABORTED)
+		return probes->asks_clients;
+	return !probes->asks_clients && is_cleaning(probes);
 }
 
 static void send_slice(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources,
@@ -188,10 +197,17 @@ static void end_pass(struct sync_probes *probes, uint64_t now_ms)
 	}
 	probes->round++;
 	probes->asks_clients = !is_cleaning(probes); /* the data plane still has the servers' numbers */
+	if (!is_cleaning(probes))
+		probes->next_burst_ms = now_ms + PROVING_PAUSE_MS;
 	if (probes->round < ROUNDS)
 		return;
 	probes->began_ms = 0;
 	forget_inherited(probes);
+}
+
+static uint64_t round_begins_ms(const struct sync_probes *probes)
+{
+	return probes->began_ms + (is_cleaning(probes) ? cleaning_begins_ms[probes->round - PROVING_ROUNDS] : 0);
 }
 
 uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, const struct sync_sources *sources,
@@ -202,7 +218,7 @@ uint64_t sync_probes_work(struct sync_probes *probes, const struct copies *c, co
 
 	if (!probes->began_ms)
 		return UINT64_MAX;
-	due_ms = MAX(probes->began_ms + round_begins_ms[probes->round], probes->next_burst_ms);
+	due_ms = MAX(round_begins_ms(probes), probes->next_burst_ms);
 	if (now_ms < due_ms)
 		return due_ms;
 	if (lost_origins && !probes->asks_clients && !probes->next)

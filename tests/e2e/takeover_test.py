@@ -5,6 +5,7 @@ What a takeover leaves behind on README.md's three nodes, if the holder's copies
 new connections, and tests/unit/lbtables/director/proof_history_test.c the random histories.
 """
 import contextlib
+import itertools
 import json
 import socket
 import struct
@@ -24,6 +25,8 @@ EACH = 10
 CLEAN_S = 30
 RETURN_S = 3.5  # a client that uses its port again any sooner gets its former source port, which fits the copy
 DEFERRED_S = 120
+PROVING_ROUNDS, PAUSE_S_MIN = 3, 0.25
+TCP_REPAIR = 19  # of tcp(7)
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
 UNACKED = struct.Struct("24xI")  # tcpi_unacked
@@ -45,6 +48,12 @@ def is_acknowledged(end):
 
 def abort(end):
     end.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+    end.close()
+
+
+def vanish(end):
+    """Closes without a segment, as a reboot does."""
+    end.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
     end.close()
 
 
@@ -284,6 +293,22 @@ class FirewallTest(Takeover, unittest.TestCase):
             self.assertRaises(ConnectionResetError, server.recv, 100)
 
 
+class LostResetTest(Takeover, unittest.TestCase):
+    def test_server_learns_that_its_clients_have_gone_although_their_first_resets_are_lost(self):
+        """A handover drops them too. The clients' resets of the probes still come, but have the number 0."""
+        place = self.serve_by_one_listener()
+        holder = self.ready_holder()
+        pairs = [self.open(*place) for _ in range(EACH)]
+        with switch.dropping(self.lab, ["tcp dport 80 tcp flags & rst != 0 tcp sequence != 0"]):
+            with self.power_cut(holder, pairs):
+                for client, _ in pairs:
+                    vanish(client)
+            self.wait_until_only_these_live([])
+        for _, server in pairs:
+            server.settimeout(CLEAN_S)
+            self.assertRaises(ConnectionResetError, server.recv, 100)
+
+
 class OtherForwarding(Takeover):
     """These flows have no source that moves, so the successor probes them only because their node is lost."""
     firewall = REJECT
@@ -334,6 +359,28 @@ class VanishedClientTest(OtherForwarding, unittest.TestCase):
         for client, server in living:
             self.assertEqual(client.recv(100), b"news")
         self.assert_talking(living)
+
+
+class SilentClientTest(OtherForwarding, unittest.TestCase):
+    firewall = None
+
+    def test_proving_rounds_keep_their_distance_although_the_loss_is_noticed_late(self):
+        """Linux answers only one probe in 500 ms."""
+        (place, listener), _ = self.serve_by_nat_and_dr().items()
+        holder = self.ready_holder()
+        pairs = [self.open(listener, *place)]
+        capture = self.client.capture("tcp[tcpflags] == tcp-syn|tcp-ack")
+        with self.filtered(self.client, "meta l4proto tcp drop"):
+            with self.power_cut(holder, pairs):
+                pass
+            wait_for(lambda: self.probes_seen(capture) >= PROVING_ROUNDS, CLEAN_S, "the client is asked three times")
+        times = [float(line.split()[0]) for line in capture.lines("-tt")[:PROVING_ROUNDS]]
+        for earlier, later in itertools.pairwise(times):
+            self.assertGreater(later - earlier, PAUSE_S_MIN)
+        self.assert_talking(pairs)
+
+    def probes_seen(self, capture):
+        return len(self.client.output(["tcpdump", "-n", "-r", capture.path]).splitlines())
 
 
 class EcmpTest(Balancers, unittest.TestCase):
