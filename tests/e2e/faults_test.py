@@ -333,7 +333,8 @@ class NamingTest(Cluster, unittest.TestCase):
             self.assertIn("replies", [found["check"] for found in findings(holder, "fault", "warning")])
 
     def test_server_drops_the_source(self):
-        holder = self.serve_from_one()
+        """A new name, because the doctor only warns of a server that has served clients, as those of the other tests."""
+        holder = self.serve_from_one(name="unused")
         source = f"{'ip6' if ':' in self.address else 'ip'} saddr {self.address}"
         with self.filtered(self.one, f"{source} meta l4proto tcp drop"):
             self.only_fault(holder, "replies", f"but not the source {self.address}")
