@@ -6,9 +6,10 @@
  * probe has wrong numbers, so an end answers with its own, or denies the connection. The data plane does the rest
  * (lbtables/director/lb_proof.h). A round is a pass over the servers, and then one over the clients.
  *
- * The first round proves the translated flows, so that no payload is withheld. It ends none, because a server denies a connection
- * until it has accepted it. The server gets an ACK, whose answer becomes a keep-alive. A client ignores that while data is in
- * flight, so it is asked too if its server has answered. Otherwise its answer might fail the server's check of a SYN cookie.
+ * The first round proves the translated flows, so that no payload is withheld. Only a client's denial ends one, because a server
+ * denies a connection until it has accepted it. The server gets an ACK, whose answer becomes a keep-alive. A client ignores that
+ * while data is in flight, so it is asked too if its server has answered. Otherwise its answer might fail the server's check of a
+ * SYN cookie.
  * Two more rounds ask only those clients, because an answer may pass a former holder, or be lost.
  *
  * The later rounds end the flows whose closes have died with the former holder. They ask by SYNs, which a conntrack lets pass.
