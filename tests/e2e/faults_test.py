@@ -7,7 +7,6 @@ one without any client, `doctor` must name it, and a connection must survive a f
 import contextlib
 import json
 import os
-import pathlib
 import random
 import re
 import signal
@@ -16,139 +15,17 @@ import unittest
 
 from arrivals import Arrivals
 from dpdk_test import needs_dpdk
-from failover import Balancers
+from fault_lists import PASSES_S, UNCHECKED, Cluster, Faults, counters, findings, standing
 from premises import WAIT_S, body_of
-from readme_examples import ClusterExample, Example
-from support import Http, wait_for
+from readme_examples import Example
+from support import wait_for
 from lab import switch
-from lab.announced import announced
 from lab.machine import twin
 from lab.members import START_S
 from lab.servers import HTTP, VIP
 from lab.tools import BUILD, program
 
 FLOATING = "10.99.0.210"
-UNCHECKED = {"type": "none"}
-PASSES_S = 7  # the daemon screens twice, and could have ended a trial
-
-
-def standing(host):
-    """The rows of agent/supervisor/faults.h."""
-    return json.loads(host.run("cat /run/fairlead/faults", check=False).stdout or "[]")
-
-
-def findings(host, *levels):
-    found = json.loads(host.fairlead("doctor", "--json", check=False, timeout=120))["findings"]
-    return [finding for finding in found if finding["level"] in levels]
-
-
-def counters(server):
-    """Of the rules that `filtered` has given it."""
-    return [int(count) for count in re.findall(r"counter packets (\d+)", server.output("nft list table inet test"))]
-
-
-class Faults:
-    def web(self, **keys):
-        """README.md's service. A key that is None is left out."""
-        return {key: value for key, value in (self.mesh["services"][0] | keys).items() if value is not None}
-
-    def wait_standing(self, host, check, words):
-        began = time.monotonic()
-        row = wait_for(lambda: next((row for row in standing(host) if row["check"] == check and re.search(words, row["text"])), None),
-                       WAIT_S, f"{host.name} lists '{words}'")
-        print(f"{self.id()}: {check} is listed after {time.monotonic() - began:.1f} s")
-        return row
-
-    def wait_sound(self):
-        began = time.monotonic()
-        wait_for(lambda: not any(map(standing, self.lab.hosts)), WAIT_S, "no node lists a fault")
-        print(f"{self.id()}: none is listed after {time.monotonic() - began:.1f} s")
-
-    def only_fault(self, host, check, words):
-        faults = findings(host, "fault")
-        self.assertEqual([fault["check"] for fault in faults], [check], faults)
-        self.assertRegex(faults[0]["message"], words)
-        return faults[0]
-
-    def assert_stays_sound(self):
-        until = time.monotonic() + PASSES_S
-        while time.monotonic() < until:
-            self.assertEqual([row for host in self.lab.hosts for row in standing(host)], [])
-            time.sleep(0.2)
-
-    @contextlib.contextmanager
-    def narrowed(self, server):
-        """Its switch port drops long frames in both directions, and no ICMP error says so."""
-        self.lab.switch.run(f"ip link set {server.name} mtu 1400")
-        try:
-            yield
-        finally:
-            self.lab.switch.run(f"ip link set {server.name} mtu 1500")
-            server.run("ip link set eth0 mtu 1500")
-
-    def pings(self):
-        return f"{'icmpv6' if self.family is twin else 'icmp'} type echo-request"
-
-    def transfers(self):
-        """Do full-size packets pass in both directions?"""
-        body = body_of(self.client, self.address, self.port, "/large", timeout=2, padding=3000)
-        return body is not None and len(body) == 100000
-
-    @classmethod
-    def make_large_file(cls):
-        (cls.lab.static / "large").write_text("x" * 100000)
-
-
-class Cluster(Faults, ClusterExample):
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.make_large_file()
-
-    def setUp(self):
-        self.faults = []
-        self.addCleanup(self.wait_sound)
-        self.addCleanup(self.apply, self.mesh)
-        for server in self.farm.servers:
-            self.addCleanup(server.reset)
-
-    def apply(self, mesh):
-        """Returns all that it says."""
-        done = self.node.run([program(BUILD, "fairlead"), "apply", "--prune", "-f", "-"], input=json.dumps(mesh), check=False,
-                             timeout=START_S)
-        self.assertRegex(self.node.fairlead("export"), mesh["services"][0]["addresses"][0], done.stderr)
-        return done.stdout + done.stderr
-
-    def serve_from_one(self, floating=(), **keys):
-        self.apply({"floating": list(floating), "services": [self.web(backends=[{"address": self.family(self.one.ip)}], **keys)]})
-        return self.serving_node()
-
-    def holder_among(self, hosts):
-        return wait_for(lambda: next((host for host in hosts if announced(host)[self.address]["state"] == "holder"), None),
-                        WAIT_S, "another node holds the address")
-
-    @contextlib.contextmanager
-    def cable_pulled(self):
-        """The holder's. Yields that node and its successor, after a connection has survived."""
-        self.wait_served(self.address, port=self.port, within=WAIT_S)
-        holder = self.serving_node()
-        with Http(self.client, self.address, self.port) as http:
-            server = http.whoami()[0]
-            wait_for(lambda: Balancers.metric(holder, "failover_ready"), START_S, "a successor is ready")
-            holder.link(False)
-            try:
-                successor = self.holder_among([host for host in self.lab.hosts if host is not holder])
-                self.assertEqual(http.whoami()[0], server)
-                wait_for(self.transfers, WAIT_S, "new clients are served")
-                yield holder, successor
-            finally:
-                holder.link(True)
-        wait_for(lambda: announced(holder)[self.address]["state"] == "standby" and all(host.daemon.is_ready() for host in self.lab.hosts),
-                 START_S, "the node is back")
-
-    def fail_over(self):
-        with self.cable_pulled():
-            pass
 
 
 class CuresTest(Cluster, unittest.TestCase):
@@ -383,61 +260,6 @@ class SiteTest(Cluster, unittest.TestCase):
                 self.assertEqual(found, ["warning"] if is_warned else [])
 
 
-class BudgetTest(Cluster, unittest.TestCase):
-    """Each test has a server's address of its own, of which the daemons know nothing yet. A check's SYNs have options."""
-    SPAN_S = 30
-    COUNT = ("icmp type echo-request counter; tcp flags == syn tcp doff < 8 counter; tcp flags == syn tcp doff < 8 ip saddr {source} counter; "
-             "tcp flags == ack ct state != established counter")
-    numbers = iter(range(100, 120))
-
-    def count(self, rules, **keys):
-        """Pings, SYNs, those of them from the traffic's source, and stray ACKs: from all nodes, from the service's start on."""
-        address = f"10.99.0.{next(self.numbers)}"
-        self.add(self.one, "address", f"{address}/24 dev eth0")
-        with self.filtered(self.one, f"ip daddr != {address} accept; {self.COUNT.format(source=self.address)}; {rules}"):
-            began = time.monotonic()
-            self.apply({"services": [self.web(backends=[{"address": address}], **keys)]})
-            while time.monotonic() < began + self.SPAN_S:
-                self.assertEqual([row for host in self.lab.hosts for row in standing(host)], [])
-                time.sleep(1)
-            counts = counters(self.one)
-            self.took_s = time.monotonic() - began
-            self.assertTrue(all(body_of(self.client, self.address, self.port) for _ in range(3)))
-        print(f"{self.id()}: {counts} in {self.took_s:.0f} s")
-        return counts
-
-    def test_server_that_answers_pings(self):
-        pings, *others = self.count("accept")
-        self.assertTrue(0 < pings <= self.took_s / 3 + self.took_s / 15 + 4, pings)
-        self.assertEqual(others, [0, 0, 0])
-
-    def test_server_that_drops_large_pings(self):
-        pings, syns, _, acks = self.count("icmp type echo-request ip length > 1400 drop")
-        self.assertLessEqual(pings, 45)
-        self.assertLessEqual(syns, 6)
-        self.assertEqual(acks, 0)
-
-    def test_server_that_limits_the_pings_of_its_check(self):
-        rules = "icmp type echo-request limit rate 1/second burst 5 packets accept; icmp type echo-request counter drop"
-        pings, syns, from_source, acks, dropped = self.count(rules, check={"type": "ping", "interval": "5s"})
-        self.assertLessEqual(pings, 3 * (self.took_s / 5 + 2))
-        self.assertLessEqual(syns, 2)
-        self.assertEqual((from_source, acks, dropped), (0, 0, 0))
-
-    def test_server_that_drops_pings_and_limits_connections(self):
-        rules = ("ct state established accept; icmp type echo-request drop; tcp flags & (syn|ack) != syn drop; "
-                 "tcp dport 80 meter sources { ip saddr limit rate over 12/minute burst 6 packets } counter drop")
-        pings, syns, from_source, acks, dropped = self.count(rules, check={"type": "tcp", "interval": "10s"})
-        self.assertLessEqual(pings, 16)
-        self.assertLessEqual(syns, 1)
-        self.assertEqual((from_source, acks, dropped), (0, 0, 0))
-
-    def test_server_without_a_check_that_drops_pings(self):
-        pings, syns, _, acks = self.count("icmp type echo-request drop", check=UNCHECKED)
-        self.assertLessEqual(pings, 22)
-        self.assertEqual((syns, acks), (0, 1))
-
-
 class NamingIpv6Test(NamingTest):
     family = staticmethod(twin)
 
@@ -614,32 +436,6 @@ class StaticTest(Faults, Example, unittest.TestCase):
 
 class StaticIpv6Test(StaticTest):
     family = staticmethod(twin)
-
-
-class ManyServersTest(Faults, Example, unittest.TestCase):
-    """One machine has 10,000 addresses."""
-
-    def cpu_s(self):
-        """Of the watch's thread."""
-        tasks = pathlib.Path(f"/proc/{self.node.daemon.process.pid}/task").iterdir()
-        watch, = (task for task in tasks if (task / "comm").read_text() == "ways\n")
-        return int((watch / "schedstat").read_text().split()[0]) / 1e9
-
-    def test_the_last_servers_hole_is_found(self):
-        self.faults = []
-        self.one.run("ip route add local 10.96.0.0/16 dev lo")
-        self.node.run(f"ip route add 10.96.0.0/16 via {self.one.ip}")
-        services = [{"name": f"web{number}", "ports": [{"published": 8000 + number, "target": HTTP}],
-                     "backends": [{"address": f"10.96.{number * 4 + i // 250}.{1 + i % 250}"} for i in range(1000)]} for number in range(10)]
-        with self.filtered(self.one, "ip daddr 10.96.39.250 meta length > 1400 drop; tcp flags syn ip daddr != 10.96.39.250 counter"):
-            self.node.start_daemon({"services": services}, timeout=START_S)
-            began = time.monotonic()
-            faults = wait_for(lambda: standing(self.node), START_S, "the node lists a fault", every=0.5)
-            took_s = time.monotonic() - began
-            print(f"{self.id()}: listed after {took_s:.0f} s, in which the watch used {100 * self.cpu_s() / took_s:.1f} % of a core")
-            self.assertEqual([(row["check"], row["server"]) for row in faults], [("server-mtu", "10.96.39.250")])
-            self.assertIn("packets 0 ", self.one.output("nft list table inet test"))
-            self.only_fault(self.node, "server-mtu", "10.96.39.250 carries 1400 bytes")
 
 
 if __name__ == "__main__":

@@ -153,7 +153,8 @@ LONGER = (
     "e2e/flow_ends_test.OldFrontendsTest",  # FlowEndsTest
     "e2e/flow_ends_test.DeadNodeTest",  # FlowEndsTest, site_faults_test
     "e2e/growth_peers_test",  # growth_test, upgrade_test, unit test growth
-    *(f"e2e/faults_test.{name}Test" for name in ("Budget", "Cures", "CuresDpdk", "Naming", "Site", "*Ipv6", "ManyServers")),  # StaticTest, server_views_test
+    "e2e/fault_costs_test",  # faults_test.StaticTest
+    *(f"e2e/faults_test.{name}Test" for name in ("Cures", "CuresDpdk", "Naming", "Site", "*Ipv6")),  # StaticTest, server_views_test
     *(f"e2e/faults_test.StaticTest.test_{name}_*" for name in ("narrow", "random", "seeded", "server", "sound", "tunnel")),  # test_holes
     "e2e/in_force_test",  # site_faults_test
     "e2e/ipv6_nodes_test.ClusterTest",  # StaticPairTest
