@@ -10,10 +10,10 @@ import unittest
 from busy_site import narrow_ports
 from dpdk_test import needs_dpdk
 from premises import FAMILIES, WAIT_S, Premises
-from support import any_address, make_socket, wait_for
+from support import TCP_REPAIR, any_address, make_socket, wait_for
 from lab.servers import VIP
 
-TCP_REPAIR, TCP_REPAIR_QUEUE, TCP_QUEUE_SEQ, TCP_SEND_QUEUE = 19, 20, 21, 2  # of linux/tcp.h
+TCP_REPAIR_QUEUE, TCP_QUEUE_SEQ, TCP_SEND_QUEUE = 20, 21, 2  # of linux/tcp.h
 PORTS = itertools.count(7300)
 SOURCE_PORTS = 4
 FORGED_NUMBER = 1000000

@@ -20,7 +20,7 @@ import unittest
 from dpdk_test import DPDK
 from overlay_test import RED, ask, server
 from overlays import Member, Plane
-from support import BUILD, ECHO, WEB, Http, make_socket, reasons, start_lab, wait_for
+from support import BUILD, ECHO, TCP_REPAIR, WEB, Http, make_socket, reasons, start_lab, wait_for
 
 MARKER = b"only-ever-encrypted"
 DIRECT, EMPTY = 7008, 7009  # published ports: with direct server return, and without a backend
@@ -28,7 +28,6 @@ ESP = "tmpl proto esp mode transport"
 OPTIONAL = f"{ESP} level use"
 WRAPPED = "udp port 4789 and udp[16:2] = 0x0a30"
 WAIT_S = 10
-TCP_REPAIR = 19  # of tcp(7)
 
 
 def between(host, other, action):

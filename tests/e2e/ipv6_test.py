@@ -13,8 +13,8 @@ import random
 import socket
 import unittest
 
-from support import (MAY_FRAGMENT, Http, ask_udp, checksum_errors, connect, file_digest, make_socket, reasons, send_until_answered,
-                     start_lab, wait_for)
+from support import (MAY_FRAGMENT, TCP_REPAIR, Http, ask_udp, checksum_errors, connect, file_digest, make_socket, reasons,
+                     send_until_answered, start_lab, wait_for)
 from lab.lab import UPLINK
 from lab.machine import endpoint, twin
 from lab.tun import TunLink
@@ -22,7 +22,6 @@ from lab.tun import TunLink
 BOTH = ["ipv4", "ipv6"]
 NATIVE, TRANSLATED, BARE, DIRECT, UNASKED, ONLY6, EMPTY, NAMES6, NAMES4, STICKY, GUARDED6, GUARDED4 = range(8001, 8013)
 PSEUDO = ipaddress.ip_network("240.0.0.0/6")
-TCP_REPAIR = 19
 VIP = twin("192.0.2.10")
 
 

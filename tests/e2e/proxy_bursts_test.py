@@ -110,18 +110,23 @@ class Bursts:
         return switch.filtering(self.lab, ["set seen { type inet_service; flags dynamic; }"],
                                 [f"{syn} tcp sport @seen drop", f"{syn} add @seen {{ tcp sport }}"])
 
+    @contextlib.contextmanager
+    def stalled_nginx(self):
+        self.nginx.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.nginx.send_signal(signal.SIGCONT)
+
     def stall(self, address, port, padding):
         """The lab has no round trip time, so the router holds the SYN-ACKs back until all SYNs are out."""
         before = self.web.snmp()
         self.throttle("32kbit")
-        self.nginx.send_signal(signal.SIGSTOP)
-        with contextlib.ExitStack() as stalled:
-            stalled.callback(self.nginx.send_signal, signal.SIGCONT)
-            stalled.enter_context(self.first_syns_only())
-            with Arrivals(self.client, address, port, AT_ONCE, CLIENTS, padding) as arrivals, stalled:
-                wait_for(lambda: len(arrivals.all) == CLIENTS, WAIT_S, "all clients have sent a SYN")
-                self.throttle("20mbit")
-                time.sleep(STALL_S)
+        with contextlib.ExitStack() as clients, self.stalled_nginx(), self.first_syns_only():
+            arrivals = clients.enter_context(Arrivals(self.client, address, port, AT_ONCE, CLIENTS, padding))
+            wait_for(lambda: len(arrivals.all) == CLIENTS, WAIT_S, "all clients have sent a SYN")
+            self.throttle("20mbit")
+            time.sleep(STALL_S)
         for counter in ("TcpExtListenOverflows", "TcpExtSyncookiesSent"):
             self.assertGreater(self.web.snmp(counter), before[counter], counter)
         return self.results(arrivals, port, padding)

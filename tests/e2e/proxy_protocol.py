@@ -13,14 +13,13 @@ import socket
 import subprocess
 
 from proxy_cases import header_of
-from support import Http, checksum_errors, connect, file_digest, make_socket, start_lab, wait_for
+from support import Http, checksum_errors, connect, file_digest, make_socket, start_lab, vanish, wait_for
 from lab import tools
 from lab.servers import VIP, VIP6, Farm, service
 
 NGINX, NGINX_TLS, HAPROXY, GREETING, GREETER = 8081, 8443, 8082, 8083, 8084
 FORGETFUL, ON_NODE = 8085, 7100
 WAIT_S = 60
-TCP_REPAIR = 19  # of tcp(7). A socket with this option closes in silence.
 STRICT = "table inet strict { chain input { type filter hook input priority 0; meta l4proto tcp ct state invalid drop; }; }"
 NGINX_CONF = """daemon off; user root; pid {data}/nginx.pid; error_log {data}/error.log info;
 events {{}}
@@ -180,10 +179,9 @@ class ProxyProtocol:
                 with connect(self.client, *way) as made:
                     served, source_port = greet(made), made.getsockname()[1]
                     made.setsockopt(socket.IPPROTO_TCP, socket.TCP_QUICKACK, 1)  # the server is to repeat nothing
-                    made.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+                    vanish(made)
                 if server_forgets:
-                    served.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
-                    served.close()
+                    vanish(served)
                 with connect(self.client, *way, source_port) as made:
                     greet(made)
 

@@ -26,6 +26,7 @@ TIMEOUT_S = 20          # of a socket: much longer than any answer takes
 CHUNK = 1 << 18
 RESET_AT_CLOSE = (socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # its port is free at once
 MAY_FRAGMENT = (socket.IPPROTO_IP, 10, 5)  # IP_MTU_DISCOVER, IP_PMTUDISC_OMIT: no DF, whatever it has heard of the path
+TCP_REPAIR = 19         # of tcp(7)
 TRIES_MAX = 200         # connections until one falls to a given task
 # A nightly step of its own sets this. Beside other labs, a test gets too little of the CPUs to hold a rate or a time.
 IS_ALONE = bool(os.environ.get("FL_ALONE"))
@@ -84,6 +85,12 @@ def make_socket(where, kind=socket.SOCK_STREAM, port=None, address="0.0.0.0", op
             raise
         return made
     return inside(where, make)
+
+
+def vanish(end):
+    """Closes without a segment, as a reboot does."""
+    end.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
+    end.close()
 
 
 def any_address(peer):

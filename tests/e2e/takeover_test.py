@@ -16,7 +16,7 @@ from dpdk_test import needs_dpdk
 from failover import VIP, Balancers, Ecmp
 from premises import WAIT_S
 from readme_examples import ClusterExample
-from support import connect, reasons, wait_for
+from support import connect, reasons, vanish, wait_for
 from lab import switch
 from lab.machine import twin
 from lab.members import START_S
@@ -26,7 +26,6 @@ CLEAN_S = 30
 RETURN_S = 3.5  # a client that uses its port again any sooner gets its former source port, which fits the copy
 DEFERRED_S = 120
 PROVING_ROUNDS, PAUSE_S_MIN = 3, 0.25
-TCP_REPAIR = 19  # of tcp(7)
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
 UNACKED = struct.Struct("24xI")  # tcpi_unacked
@@ -48,12 +47,6 @@ def is_acknowledged(end):
 
 def abort(end):
     end.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-    end.close()
-
-
-def vanish(end):
-    """Closes without a segment, as a reboot does."""
-    end.setsockopt(socket.IPPROTO_TCP, TCP_REPAIR, 1)
     end.close()
 
 
@@ -299,7 +292,7 @@ class LostResetTest(Takeover, unittest.TestCase):
         place = self.serve_by_one_listener()
         holder = self.ready_holder()
         pairs = [self.open(*place) for _ in range(EACH)]
-        with switch.dropping(self.lab, ["tcp dport 80 tcp flags & rst != 0 tcp sequence != 0"]):
+        with switch.dropping(self.lab, [f"tcp dport {self.port} tcp flags & rst != 0 tcp sequence != 0"]):
             with self.power_cut(holder, pairs):
                 for client, _ in pairs:
                     vanish(client)
@@ -373,14 +366,11 @@ class SilentClientTest(OtherForwarding, unittest.TestCase):
         with self.filtered(self.client, "meta l4proto tcp drop"):
             with self.power_cut(holder, pairs):
                 pass
-            wait_for(lambda: self.probes_seen(capture) >= PROVING_ROUNDS, CLEAN_S, "the client is asked three times")
+            wait_for(lambda: capture.count_so_far() >= PROVING_ROUNDS, CLEAN_S, "the client is asked three times")
         times = [float(line.split()[0]) for line in capture.lines("-tt")[:PROVING_ROUNDS]]
         for earlier, later in itertools.pairwise(times):
             self.assertGreater(later - earlier, PAUSE_S_MIN)
         self.assert_talking(pairs)
-
-    def probes_seen(self, capture):
-        return len(self.client.output(["tcpdump", "-n", "-r", capture.path]).splitlines())
 
 
 class EcmpTest(Balancers, unittest.TestCase):

@@ -62,6 +62,9 @@ class Capture:
     def lines(self, *args):
         """Stops, and returns tcpdump's one-line descriptions of the packets."""
         self.stop()
+        return self._read(*args)
+
+    def _read(self, *args):
         output = subprocess.run(["tcpdump", "-n", "-Z", "root", "-r", str(self.path), *args], check=True,
                                 stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
         return output.splitlines()
@@ -69,6 +72,10 @@ class Capture:
     def count(self, *expression):
         """Stops, and returns how many packets match."""
         return len(self.lines("-q", *" ".join(expression).split()))
+
+    def count_so_far(self):
+        """Does not stop."""
+        return len(self._read("-q"))
 
     def __enter__(self):
         return self
