@@ -122,8 +122,9 @@ class Hanging(Swarm):
         self.restart("--crun", self.crun)
 
     def restart(self, *arguments):
-        """SIGTERM waits for no container."""
+        """SIGTERM waits for no container. It does wait for the verifier."""
         engine = self.manager.engine
+        wait_for(lambda: "routing mesh" in engine.log().rpartition("ending;")[2], 120, "the data plane is loaded")
         since = engine.log_path.stat().st_size
         engine.stop()
         self.assertNotIn("ending without it", engine.log(since))
