@@ -270,6 +270,19 @@ bool announcer_routes_from(const struct announcer *announcer, uint32_t ifindex)
 	return announcer;
 }
 
+uint32_t announcer_takeovers(const struct announcer *announcer)
+{
+	uint32_t takeovers = 0;
+
+	for (int ipv6 = 0; announcer && ipv6 <= 1; ipv6++) {
+		const struct family *a = announcer->families[ipv6];
+
+		for (uint32_t i = 0; a && i < a->table->count; i++)
+			takeovers += lb_read_once32(&a->table->entries[i].takeovers);
+	}
+	return takeovers;
+}
+
 /* -- apply ------------------------------------------------------------------------------------- */
 
 static bool is_listed(const struct announce_list *list, struct ip_address ip)

@@ -34,6 +34,8 @@ void announcer_work(struct announcer *announcer, bool links_changed, struct anno
 void announcer_follow_director(struct announcer *announcer, struct lb_director *director);
 /* Would the kernel route this interface's packets for an announced address by another link, and by the same one in any role? */
 bool announcer_routes_from(const struct announcer *announcer, uint32_t ifindex);
+/* Changes when the node has taken an address over. announcer may be NULL. */
+uint32_t announcer_takeovers(const struct announcer *announcer);
 /* The addresses stay announced. */
 void announcer_close(struct announcer *announcer);
 /* Removes routes, filters, multicast memberships and the tables at once. */

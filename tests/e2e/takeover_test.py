@@ -26,6 +26,7 @@ CLEAN_S = 30
 RETURN_S = 3.5  # a client that uses its port again any sooner gets its former source port, which fits the copy
 DEFERRED_S = 120
 PROVING_ROUNDS, PAUSE_S_MIN = 3, 0.25
+TICKLE_PASSES = 3
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
 UNACKED = struct.Struct("24xI")  # tcpi_unacked
@@ -300,6 +301,29 @@ class LostResetTest(Takeover, unittest.TestCase):
         for _, server in pairs:
             server.settimeout(CLEAN_S)
             self.assertRaises(ConnectionResetError, server.recv, 100)
+
+
+class StaleHolderTest(Takeover, unittest.TestCase):
+    keys = Takeover.keys | {"on_down": "reset"}
+
+    def test_successor_resets_the_idle_connections_of_a_server_that_has_left_earlier(self):
+        """The standbys' first tickles are answered to the holder, which has missed the change."""
+        place = self.serve_by_one_listener()
+        holder = self.ready_holder()
+        standbys = [host for host in self.lab.hosts if host is not holder]
+        pair = self.open(*place)
+        self.wait_copied([pair])
+        web = self.mesh["services"][0]
+        without_it = json.dumps({"services": [web | {"backends": web["backends"][1:]}]})
+        tickles = self.client.capture("tcp[tcpflags] == tcp-syn|tcp-ack")
+        self.enterContext(self.filtered(self.client, "tcp flags == syn|ack drop"))  # so the successor's probes cannot help
+        with switch.dropping(self.lab, switch.between(holder.name, None, switch.port("tcp", 2377) + switch.port("tcp", 7946))):
+            with switch.dropping(self.lab, switch.between(holder.name, None, switch.port("tcp", 4789))):
+                standbys[0].fairlead("apply", "-f", "-", input=without_it, check=False, timeout=START_S)
+                wait_for(lambda: tickles.count_so_far() >= TICKLE_PASSES * len(standbys), WAIT_S, "the standbys have tickled")
+                self.assertIs(self.serving_node(), holder)
+            for end in pair:
+                self.assertRaises(ConnectionResetError, end.recv, 100)
 
 
 class OtherForwarding(Takeover):

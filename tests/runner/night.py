@@ -244,7 +244,7 @@ LONGER = (
     "e2e/systemd_test.Hanging",  # Notify, Failing
     *(f"e2e/takeover_test.{name}Test" for name in (  # TakeoverTest, unit test director_proof_history
         "Cookie", "Download", "Ecmp", "Firewall", "HalfClosed", "Listening", "LostReset", "OtherForwarding", "SilentClient",
-        "Unfinished", "VanishedClient")),
+        "StaleHolder", "Unfinished", "VanishedClient")),
     "e2e/udp_sender_test",  # localhost_test.LifeTest
     "e2e/upgrade_test.ServersInClusterTest",  # unit test mesh_balancing
     "e2e/upgrade_test.UpgradeTest.test_servers_beside_tasks",  # test_servers, test_cluster

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause
 #include "dataplane/kernel/apply/tickles.h"
 
+#include <string.h>
+
 #include "dataplane/machine/inject.h"
 #include "lbtables/director/ends.h"
 #include "lbtables/packet/lb_packet.h"
@@ -23,8 +25,11 @@ void tickles_follow(struct tickles *tickles, const struct lb_director_tables *t)
 	}
 }
 
-bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t)
+bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *t, uint32_t takeovers)
 {
+	if (takeovers != tickles->takeovers)
+		memset(tickles->down, 0, sizeof(tickles->down));
+	tickles->takeovers = takeovers;
 	tickles_follow(tickles, t);
 	return tickles->passes;
 }

@@ -14,11 +14,15 @@
 struct tickles {
 	uint64_t down[LB_SERVERS_MAX / 64]; /* such servers at the last look */
 	uint32_t passes, next;              /* over the flow table: how many are left, and where this one continues */
+	uint32_t takeovers;                 /* at the last look */
 };
 
 /* After a pool has been written: a server can return, take clients and go again within a second. */
 void tickles_follow(struct tickles *tickles, const struct lb_director_tables *tables);
-/* Once a second. */
-bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *tables);
+/*
+ * Once a second. The passes begin anew when takeovers changes, because the earlier answers went to the former holder, which may
+ * have been dead, or unaware of the server's fate.
+ */
+bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *tables, uint32_t takeovers);
 void tickles_send(struct tickles *tickles, const struct lb_tables *tables);
 #endif
