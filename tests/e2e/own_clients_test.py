@@ -171,7 +171,7 @@ class ClusterTest(OwnClients, Cluster, unittest.TestCase):
                 host.run(f"ip neighbour flush to {services[0]['addresses'][0]}")
 
     def wait_known(self, count):
-        """Each node tickles its copies too."""
+        """A node tickles its copies too, unless it leaves them to a holder."""
         def known(host):
             return sum(row["active"] for row in self.rows(host).values())
         wait_for(lambda: all(known(host) == count for host in self.lab.hosts), WAIT_S, "all nodes have all flows")

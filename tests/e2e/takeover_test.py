@@ -16,7 +16,7 @@ from dpdk_test import needs_dpdk
 from failover import VIP, Balancers, Ecmp
 from premises import WAIT_S
 from readme_examples import ClusterExample
-from support import connect, reasons, vanish, wait_for
+from support import CommandError, connect, reasons, vanish, wait_for
 from lab import switch
 from lab.machine import twin
 from lab.members import START_S
@@ -26,7 +26,6 @@ CLEAN_S = 30
 RETURN_S = 3.5  # a client that uses its port again any sooner gets its former source port, which fits the copy
 DEFERRED_S = 120
 PROVING_ROUNDS, PAUSE_S_MIN = 3, 0.25
-TICKLE_PASSES = 3
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
 UNACKED = struct.Struct("24xI")  # tcpi_unacked
@@ -307,10 +306,10 @@ class StaleHolderTest(Takeover, unittest.TestCase):
     keys = Takeover.keys | {"on_down": "reset"}
 
     def test_successor_resets_the_idle_connections_of_a_server_that_has_left_earlier(self):
-        """The standbys' first tickles are answered to the holder, which has missed the change."""
+        """The holder has missed the change. Until it gives the address up, its view counts."""
         place = self.serve_by_one_listener()
         holder = self.ready_holder()
-        standbys = [host for host in self.lab.hosts if host is not holder]
+        standby = next(host for host in self.lab.hosts if host is not holder)
         pair = self.open(*place)
         self.wait_copied([pair])
         web = self.mesh["services"][0]
@@ -319,9 +318,10 @@ class StaleHolderTest(Takeover, unittest.TestCase):
         self.enterContext(self.filtered(self.client, "tcp flags == syn|ack drop"))  # so the successor's probes cannot help
         with switch.dropping(self.lab, switch.between(holder.name, None, switch.port("tcp", 2377) + switch.port("tcp", 7946))):
             with switch.dropping(self.lab, switch.between(holder.name, None, switch.port("tcp", 4789))):
-                standbys[0].fairlead("apply", "-f", "-", input=without_it, check=False, timeout=START_S)
-                wait_for(lambda: tickles.count_so_far() >= TICKLE_PASSES * len(standbys), WAIT_S, "the standbys have tickled")
+                with self.assertRaisesRegex(CommandError, f"node {holder.name} has not applied"):
+                    standby.fairlead("apply", "-f", "-", input=without_it, timeout=START_S)
                 self.assertIs(self.serving_node(), holder)
+                self.assertEqual(tickles.lines(), [], "a standby has tickled")
             for end in pair:
                 self.assertRaises(ConnectionResetError, end.recv, 100)
 

@@ -5,6 +5,7 @@
 
 #include "dataplane/machine/inject.h"
 #include "lbtables/director/ends.h"
+#include "lbtables/director/entries.h"
 #include "lbtables/packet/lb_packet.h"
 
 enum { PASSES = 3, CONNECTIONS_A_SECOND = 10000 };
@@ -78,9 +79,17 @@ static bool is_open_tcp(uint64_t word)
 	return (word & LB_CONN_FINS) != LB_CONN_FINS;
 }
 
-void tickles_send(struct tickles *tickles, const struct lb_tables *tables)
+/* A standby's verdict may be wrong, and a firewall's reset of its tickle would end the flow at the holder. */
+static bool is_left_to_holder(struct lb_director_tables *t, uint64_t word)
 {
-	const struct lb_director_tables *t = &tables->director;
+	struct lb_env env = {.tables = t};
+
+	return lb_conn_is_elsewhere(&env, word) && t->servers[lb_conn_server(word)].forward != LB_FORWARD_LOCAL;
+}
+
+void tickles_send(struct tickles *tickles, struct lb_tables *tables)
+{
+	struct lb_director_tables *t = &tables->director;
 
 	for (uint32_t sent = 0; tickles->next < t->groups * LB_CONN_WAYS; tickles->next++) {
 		const struct lb_conn *entry = &t->conns[tickles->next];
@@ -88,7 +97,7 @@ void tickles_send(struct tickles *tickles, const struct lb_tables *tables)
 		const uint32_t id = lb_conn_server(word);
 		struct lb_conn conn;
 
-		if (!is_open_tcp(word) || !(tickles->down[id / 64] >> id % 64 & 1))
+		if (!is_open_tcp(word) || !(tickles->down[id / 64] >> id % 64 & 1) || is_left_to_holder(t, word))
 			continue;
 		if (sent == CONNECTIONS_A_SECOND)
 			return;

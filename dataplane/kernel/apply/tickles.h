@@ -20,9 +20,9 @@ struct tickles {
 /* After a pool has been written: a server can return, take clients and go again within a second. */
 void tickles_follow(struct tickles *tickles, const struct lb_director_tables *tables);
 /*
- * Once a second. The passes begin anew when takeovers changes, because the earlier answers went to the former holder, which may
- * have been dead, or unaware of the server's fate.
+ * Once a second. A standby leaves the flows of an announced address to its holder, which may be dead, or unaware of the server's
+ * fate. So the passes begin anew when takeovers changes.
  */
 bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *tables, uint32_t takeovers);
-void tickles_send(struct tickles *tickles, const struct lb_tables *tables);
+void tickles_send(struct tickles *tickles, struct lb_tables *tables);
 #endif
