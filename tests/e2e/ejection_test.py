@@ -149,6 +149,9 @@ class History:
             others = {backend.address for backend in serving} - states["ejected"]
             if len(states["ejected"]) != wanted or not states["ejected"] <= failing or not others <= states["active"]:
                 found.append(f"{viewer} has {dict(states)}; the model ejects {wanted} of {failing}")
+            # The state is the daemon's, which a restarted one shows before it has loaded the data plane. The share is the ring's.
+            if stale := [row["address"] for row in rows if row["state"] != "active" and row.get("share")]:
+                found.append(f"the ring of {viewer} still has {stale}")
         return found
 
     def settle(self):
