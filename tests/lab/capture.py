@@ -64,8 +64,8 @@ class Capture:
         self.stop()
         return self._read(*args)
 
-    def _read(self, *args):
-        output = subprocess.run(["tcpdump", "-n", "-Z", "root", "-r", str(self.path), *args], check=True,
+    def _read(self, *args, check=True):
+        output = subprocess.run(["tcpdump", "-n", "-Z", "root", "-r", str(self.path), *args], check=check,
                                 stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True).stdout
         return output.splitlines()
 
@@ -74,8 +74,8 @@ class Capture:
         return len(self.lines("-q", *" ".join(expression).split()))
 
     def count_so_far(self):
-        """Does not stop."""
-        return len(self._read("-q"))
+        """Does not stop. The file may therefore end within a packet, which is an error to tcpdump."""
+        return len(self._read("-q", check=False))
 
     def __enter__(self):
         return self
