@@ -168,6 +168,21 @@ class BalancingTest(Swarm):
             wait_for(lambda way=way: answers(way) == {"host1", "host2"}, 60, "the task is back")
         self.assertIn(f"frail: task {task['ID']} refuses new connections; ejected for ", self.two.engine.log())
 
+    def test_waiting_clients_leave_an_ejected_task(self):
+        """Round robin looks for a SYN's flow at each task of a node, so it still finds those that the hung task has ignored."""
+        self.docker("service", "create", "-d", "--name=twins", "--replicas=2", "--constraint=node.hostname==host2", "-p8102:80",
+                    "--hostname={{.Task.ID}}", "--label=fairlead.lb.eject=3,1s", "--label=fairlead.lb.scheduler=rr", "nginx")
+        self.addCleanup(self.docker, "service", "rm", "twins")
+
+        def ask():
+            return run_flows(self.lab.client, f"{self.one.ip}:8102", 40, rate=20, timeout=60, wait_ms=30000)
+        hung, healthy = wait_for(lambda: len(answers := ask().answers) == 2 and answers, 60, "both tasks answer")
+        self.two.run(["nft", "table inet fault { chain input { type filter hook input priority 0; tcp flags == syn drop; }; }"],
+                     net=f"/run/fairlead/netns/{hung}")
+        flows = ask()
+        self.assertEqual((flows.answers, flows.errors), ({healthy: 40}, {}))
+        self.assertGreater(flows.late, 0, "some clients have met the hung task")
+
     def test_node_weights(self):
         def weigh(weight, weights):
             self.docker("node", "update", "--label-add", f"fairlead.lb.weight={weight}", "host2")

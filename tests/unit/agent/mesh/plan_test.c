@@ -137,6 +137,15 @@ static void one_that_drains(void **unused)
 		assert_int_equal(given->owners[i], 1);
 }
 
+static void one_that_is_ejected(void **unused)
+{
+	(void)unused;
+	told.backends[0].state = FL__MESH_BACKEND__STATE__DRAIN;
+	told.backends[0].has_ejected = told.backends[0].ejected = true;
+	assert_int_equal(mesh_state_update(&state, &told.update), 0);
+	assert_int_equal(make()->tasks[0].state, DP_DRAIN);
+}
+
 /* Without a leader, its slots would lead nowhere for good. */
 static void one_that_has_ended(void **unused)
 {
@@ -174,9 +183,9 @@ int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
 	const struct CMUnitTest tests[] = {
-	    CASE(addresses),       CASE(a_peer_is_down),     CASE(services_and_tasks),
-	    CASE(one_that_drains), CASE(one_that_has_ended), CASE(ports_of_this_node_alone),
-	    CASE(drained),
+	    CASE(addresses),       CASE(a_peer_is_down),      CASE(services_and_tasks),
+	    CASE(one_that_drains), CASE(one_that_has_ended),  CASE(ports_of_this_node_alone),
+	    CASE(drained),         CASE(one_that_is_ejected),
 	};
 
 	return cmocka_run_group_tests_name("plan", tests, NULL, NULL);
