@@ -147,7 +147,7 @@ class History:
             for row in rows:
                 states[row["state"]].add(row["address"])
             others = {backend.address for backend in serving} - states["ejected"]
-            if len(states["ejected"]) != wanted or not states["ejected"] <= failing or not others <= states["active"]:
+            if len(states["ejected"]) != wanted or not states["ejected"] <= failing or states["active"] != others:
                 found.append(f"{viewer} has {dict(states)}; the model ejects {wanted} of {failing}")
             # The state is the daemon's, which a restarted one shows before it has loaded the data plane. The share is the ring's.
             if stale := [row["address"] for row in rows if row["state"] != "active" and row.get("share")]:
