@@ -262,7 +262,7 @@ static bool accept_one(struct sync_peers *all)
 	return true;
 }
 
-static void accept_waiting(struct sync_peers *all)
+void sync_peers_accept(struct sync_peers *all)
 {
 	for (int i = 0; i < SYNC_FDS_MAX; i++)
 		if (!accept_one(all))
@@ -423,8 +423,6 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 		all->listener = fork_close_add(open_socket(all, all->status.port));
 	if (now_of(all) >= next_scan_ms(all))
 		scan(all);
-	if (all->listener >= 0)
-		accept_waiting(all);
 	fds[count++] = (struct pollfd){all->listener, POLLIN, 0};
 	if (all->intake.doorbell.reader)
 		fds[count++] = (struct pollfd){all->intake.doorbell.fd, POLLIN, 0};

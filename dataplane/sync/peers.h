@@ -57,7 +57,9 @@ struct sync_peers {
 
 void sync_peers_open(struct sync_peers *all);
 void sync_peers_close(struct sync_peers *all);
-/* Does what is due. Returns how many descriptors to poll, and for how long. */
+/* Call it only if the listener is readable: Linux makes a whole socket even for an accept() that finds nobody. */
+void sync_peers_accept(struct sync_peers *all);
+/* Does what is due. Returns how many descriptors to poll, and for how long. The first is the listener. */
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms);
 /* The tables have changed, so copies that were dropped may fit now. has_grown: the entries have other indexes. */
 void sync_peers_retry(struct sync_peers *all, bool has_grown);

@@ -130,6 +130,7 @@ static void look_in_drivers_place(struct sync *s)
 static void *run(void *context)
 {
 	struct sync *s = context;
+	bool is_dialed = false;
 
 	pthread_setname_np(pthread_self(), "sync");
 	sync_board_set_waker(s->peers.board, &s->to_thread);
@@ -141,6 +142,8 @@ static void *run(void *context)
 		nfds_t count = 0;
 
 		look_in_drivers_place(s);
+		if (!s->map_error && is_dialed)
+			sync_peers_accept(&s->peers);
 		if (!s->map_error)
 			count = sync_peers_work(&s->peers, fds + 1, &timeout_ms);
 		if (s->has_news || awaited != s->peers.status.awaits_flows || had_peer != has_peer(&s->peers.status))
@@ -151,6 +154,7 @@ static void *run(void *context)
 		pthread_mutex_unlock(&s->lock);
 		if (poll(fds, 1 + count, timeout_ms) > 0 && fds[0].revents)
 			eventfd_read(s->to_thread, &(eventfd_t){0});
+		is_dialed = fds[1].revents;
 		lock(s);
 	}
 	pthread_mutex_unlock(&s->lock);

@@ -171,6 +171,7 @@ static void settle(void)
 		int timeout_ms;
 
 		NEED(turn < TURNS_MAX);
+		sync_peers_accept(&node.all);
 		sync_peers_work(&node.all, fds, &timeout_ms);
 		if (!serve_peers() && timeout_ms)
 			return;
