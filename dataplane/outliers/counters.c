@@ -111,15 +111,17 @@ struct outlier_counts watched_count(struct watched *w, const struct dp_view *vie
 	const struct outlier_counts before = w->totals;
 	const bool had_totals = w->has_totals;
 	struct lb_outcomes now;
+	uint64_t stranded;
 
 	w->has_totals = w->id && !(w->is_server ? dp_view_server_outcomes : dp_view_task_outcomes)(view, w->id, &now);
 	if (!w->has_totals)
 		return (struct outlier_counts){0};
 	if (w->policy.is_default && dp_view_tables(view)->director.servers[w->id].forward == LB_FORWARD_LOCAL)
 		now.attempts = now.answered + now.refused + now.unanswered; /* without those of one-way flows (lb_listener.h) */
-	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused, now.completed, false, now.retries};
-	if (!had_totals) /* a new server may have failed a client before this first look */
-		return (struct outlier_counts){.retries = watched_has_just_failed(w, view)};
+	stranded = w->is_server ? 0 : now.unanswered;
+	w->totals = (struct outlier_counts){now.attempts, now.answered, now.refused, now.completed, false, now.retries, stranded};
+	if (!had_totals) /* a new backend may have failed a client before this first look */
+		return (struct outlier_counts){.retries = watched_has_just_failed(w, view), .stranded = stranded};
 	if (now.attempts < before.attempts || now.answered < before.answered || now.refused < before.refused)
 		return (struct outlier_counts){0};
 	return (struct outlier_counts){.attempts = now.attempts - before.attempts,
@@ -127,5 +129,6 @@ struct outlier_counts watched_count(struct watched *w, const struct dp_view *vie
 				       .refused = now.refused - before.refused,
 				       .completed = now.completed - before.completed,
 				       .has_data = w->policy.after && !w->policy.is_default && has_sent_data(w, view),
-				       .retries = now.retries - before.retries};
+				       .retries = now.retries - before.retries,
+				       .stranded = stranded > before.stranded ? stranded - before.stranded : 0};
 }

@@ -17,7 +17,7 @@ static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests
 		o->mute_ms = now_ms + OUTLIER_MUTE_REST_MS;
 	o->state = OUTLIER_WELL;
 	o->is_in_doubt = false;
-	o->attempts = o->refused = o->retries = o->mute = 0;
+	o->attempts = o->refused = o->retries = o->stranded = o->mute = 0;
 	o->until_ms = rests_until_ms;
 	o->has_answered = false;
 	overload_forgive(&o->overload);
@@ -27,7 +27,7 @@ static void clear(struct outlier *o, struct outlier_policy policy, int64_t rests
 static enum outlier_result count_failures(struct outlier *o, uint32_t after, struct outlier_counts counts, int64_t now_ms)
 {
 	if (counts.answered) {
-		o->attempts = o->refused = o->retries = 0;
+		o->attempts = o->refused = o->retries = o->stranded = 0;
 		return OUTLIER_ACCEPTS;
 	}
 	if (o->attempts < after)
@@ -35,6 +35,7 @@ static enum outlier_result count_failures(struct outlier *o, uint32_t after, str
 	o->attempts += counts.attempts;
 	o->refused += counts.refused;
 	o->retries += counts.retries;
+	o->stranded += counts.stranded;
 	if (o->refused >= after)
 		return OUTLIER_REFUSES;
 	return o->attempts >= after && now_ms - o->silent_ms >= OUTLIER_PATIENCE_MS ? OUTLIER_IGNORES : OUTLIER_ACCEPTS;
@@ -85,7 +86,7 @@ static bool is_suspect(struct outlier *o, struct outlier_policy policy, struct o
 		o->has_answered = true;
 	if (now_ms < o->until_ms)
 		return false;
-	return seen || (heeds_one_failure && (counts.refused || o->refused || o->retries));
+	return seen || o->stranded || (heeds_one_failure && (counts.refused || o->refused || o->retries));
 }
 
 void outlier_observe(struct outlier *o, struct outlier_policy policy, struct outlier_counts counts, int64_t now_ms)

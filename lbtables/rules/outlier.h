@@ -60,6 +60,11 @@ struct outlier_counts {
 	uint64_t completed;
 	bool has_data;    /* the backend has sent more than headers */
 	uint64_t retries; /* that have left this server */
+	/*
+	 * SYNs that have now waited for a second at a backend without retries. Only an ejection helps their clients, and
+	 * others need not follow: a burst can be over, or the scheduler counts the waiting ones as load. So one is a suspicion.
+	 */
+	uint64_t stranded;
 };
 
 enum outlier_state { OUTLIER_WELL, OUTLIER_SUSPECT, OUTLIER_FAILING, OUTLIER_RETRIAL };
@@ -75,7 +80,7 @@ struct outlier {
 	bool has_answered;         /* a client, since its last passed probe */
 	uint32_t level;
 	uint64_t attempts, refused; /* since the last answer */
-	uint64_t retries;           /* likewise */
+	uint64_t retries, stranded; /* likewise */
 	int64_t silent_ms;          /* when attempts reached the policy's number */
 	int64_t since_ms;           /* when it began to fail */
 	int64_t until_ms;           /* FAILING: the end of this period. WELL: of the rest */

@@ -168,20 +168,33 @@ class BalancingTest(Swarm):
             wait_for(lambda way=way: answers(way) == {"host1", "host2"}, 60, "the task is back")
         self.assertIn(f"frail: task {task['ID']} refuses new connections; ejected for ", self.two.engine.log())
 
-    def test_waiting_clients_leave_an_ejected_task(self):
-        """Round robin looks for a SYN's flow at each task of a node, so it still finds those that the hung task has ignored."""
+    def meet_hung_task(self, scheduler, ignored, rate=0):
+        """One of two tasks ignores these SYNs. No client may fail. Returns how many that task has answered."""
         self.docker("service", "create", "-d", "--name=twins", "--replicas=2", "--constraint=node.hostname==host2", "-p8102:80",
-                    "--hostname={{.Task.ID}}", "--label=fairlead.lb.eject=3,1s", "--label=fairlead.lb.scheduler=rr", "nginx")
+                    "--hostname={{.Task.ID}}", "--label=fairlead.lb.eject=3,1s", f"--label=fairlead.lb.scheduler={scheduler}", "nginx")
         self.addCleanup(self.docker, "service", "rm", "twins")
 
-        def ask():
-            return run_flows(self.lab.client, f"{self.one.ip}:8102", 40, rate=20, timeout=60, wait_ms=30000)
-        hung, healthy = wait_for(lambda: len(answers := ask().answers) == 2 and answers, 60, "both tasks answer")
-        self.two.run(["nft", "table inet fault { chain input { type filter hook input priority 0; tcp flags == syn drop; }; }"],
+        def ask(rate=0):
+            return run_flows(self.lab.client, f"{self.one.ip}:8102", 40, rate=rate, timeout=60, wait_ms=30000)
+        hung, _ = wait_for(lambda: len(answers := ask().answers) == 2 and answers, 60, "both tasks answer")
+        self.two.run(["nft", f"table inet fault {{ chain input {{ type filter hook input priority 0; {ignored} drop; }}; }}"],
                      net=f"/run/fairlead/netns/{hung}")
-        flows = ask()
-        self.assertEqual((flows.answers, flows.errors), ({healthy: 40}, {}))
+        flows = ask(rate)
+        self.assertEqual((sum(flows.answers.values()), flows.errors), (40, {}))
         self.assertGreater(flows.late, 0, "some clients have met the hung task")
+        return flows.answers.get(hung, 0)
+
+    def test_waiting_clients_leave_an_ejected_task(self):
+        """
+        The task hangs within a burst, so the node counts its last answer together with the SYNs that it ignores.
+        Round robin looks for a SYN's flow at each task of a node, so it still finds those.
+        """
+        all_but_the_first_syn = "tcp flags == syn limit rate over 1/day burst 1 packets"
+        self.assertEqual(self.meet_hung_task("rr", all_but_the_first_syn), 1)
+
+    def test_one_waiting_client_gets_a_task_ejected_under_least_connections(self):
+        """That client is load, so the task gets no second one."""
+        self.assertEqual(self.meet_hung_task("lc", "tcp flags == syn", rate=20), 0)
 
     def test_node_weights(self):
         def weigh(weight, weights):

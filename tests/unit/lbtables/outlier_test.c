@@ -54,6 +54,7 @@ static struct outlier_counts traffic(struct history *h, struct backend *b)
 		return counts;
 	counts.attempts = clients + scans + flood;
 	counts.answered = b->truth == OUTLIER_ACCEPTS ? clients : 0;
+	counts.stranded = b->truth == OUTLIER_REFUSES || h->policy.is_default ? 0 : flood;
 	counts.refused = b->truth == OUTLIER_REFUSES ? counts.attempts : b->truth == OUTLIER_ACCEPTS ? scans : 0;
 	return counts;
 }
@@ -177,6 +178,38 @@ static void an_answer_ends_a_run_of_failures(void **state)
 	outlier_probed(&o, policy, OUTLIER_ACCEPTS, 400);
 	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 9, .refused = 9}, 300 + OUTLIER_REST_MS);
 	assert_int_equal(outlier_probe_ms(&o, policy), 0);
+}
+
+static void one_stranded_client_raises_a_suspicion(void **state)
+{
+	const struct outlier_policy policy = {.after = 10, .base_ms = 5000};
+	const struct outlier_counts stranded = {.stranded = 1}, nothing = {0};
+	struct outlier o = {0};
+
+	(void)state;
+	outlier_observe(&o, policy, (struct outlier_counts){.attempts = 1, .answered = 1, .stranded = 1}, 100);
+	assert_int_equal(outlier_probe_ms(&o, policy), 0);
+	outlier_observe(&o, policy, stranded, 200);
+	outlier_observe(&o, policy, nothing, 300);
+	assert_int_equal(outlier_probe_ms(&o, policy), OUTLIER_PROBE_MS);
+	outlier_probed(&o, policy, OUTLIER_ACCEPTS, 300);
+	outlier_observe(&o, policy, nothing, 300 + OUTLIER_REST_MS);
+	assert_int_equal(outlier_probe_ms(&o, policy), 0);
+}
+
+static void a_client_that_is_stranded_during_the_rest_counts_after_it(void **state)
+{
+	const struct outlier_policy policy = {.after = 10, .base_ms = 5000};
+	const struct outlier_counts stranded = {.stranded = 1};
+	struct outlier o = {0};
+
+	(void)state;
+	outlier_observe(&o, policy, stranded, 100);
+	outlier_probed(&o, policy, OUTLIER_ACCEPTS, 100);
+	outlier_observe(&o, policy, stranded, 200);
+	assert_int_equal(outlier_probe_ms(&o, policy), 0);
+	outlier_observe(&o, policy, (struct outlier_counts){0}, 100 + OUTLIER_REST_MS);
+	assert_int_equal(outlier_probe_ms(&o, policy), OUTLIER_PROBE_MS);
 }
 
 static void without_the_option_counts_mark_a_backend(void **state)
@@ -365,6 +398,8 @@ int main(void)
 	    cmocka_unit_test(by_default_a_server_that_stops_just_after_a_probe_is_probed_again),
 	    cmocka_unit_test(a_probe_that_takes_another_way_keeps_no_server_out_for_ever),
 	    cmocka_unit_test(an_answer_ends_a_run_of_failures),
+	    cmocka_unit_test(one_stranded_client_raises_a_suspicion),
+	    cmocka_unit_test(a_client_that_is_stranded_during_the_rest_counts_after_it),
 	    cmocka_unit_test(without_the_option_counts_mark_a_backend),
 	};
 
