@@ -283,6 +283,20 @@ uint32_t announcer_takeovers(const struct announcer *announcer)
 	return takeovers;
 }
 
+bool announcer_is_standby(const struct announcer *announcer, struct ip_address address)
+{
+	const struct family *a = announcer ? announcer->families[ip_address_is6(address)] : NULL;
+	const int found = a ? pinned_announce_find(a->pinned, address) : -1;
+	const struct lb_announced *entry;
+
+	if (found < 0)
+		return false;
+	entry = &a->table->entries[found];
+	if (entry->methods != LB_ANNOUNCE_ARP || entry->is_local) /* its packets may come here by other means */
+		return false;
+	return !lb_read_once32(&entry->term) && lb_read_once(&entry->holder_ms);
+}
+
 /* -- apply ------------------------------------------------------------------------------------- */
 
 static bool is_listed(const struct announce_list *list, struct ip_address ip)
@@ -316,7 +330,7 @@ static void put(struct family *a, struct election *e, const struct announce_item
 	struct lb_announce *table = a->table;
 	const struct lb_addr6 addr = address6_pack(&item->address.in6);
 	const uint32_t name = a->nd ? lb_announce6_name(addr) : ip_address_to4(item->address).s_addr;
-	const int found = a->nd ? lb_announce6_find(a->pinned.ipv6, addr.half[0], addr.half[1]) : lb_announce_find(table, name);
+	const int found = pinned_announce_find(a->pinned, item->address);
 	uint32_t at = found < 0 ? 0 : (uint32_t)found;
 
 	if (found < 0) {

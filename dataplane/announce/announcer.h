@@ -36,6 +36,8 @@ void announcer_follow_director(struct announcer *announcer, struct lb_director *
 bool announcer_routes_from(const struct announcer *announcer, uint32_t ifindex);
 /* Changes when the node has taken an address over. announcer may be NULL. */
 uint32_t announcer_takeovers(const struct announcer *announcer);
+/* Do the packets for this address go to its holder alone, and was that last another node? announcer may be NULL. */
+bool announcer_is_standby(const struct announcer *announcer, struct ip_address address);
 /* The addresses stay announced. */
 void announcer_close(struct announcer *announcer);
 /* Removes routes, filters, multicast memberships and the tables at once. */

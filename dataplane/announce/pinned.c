@@ -52,3 +52,12 @@ struct ip_address pinned_announce_address(struct pinned_announce pinned, uint32_
 		return ip_address_of6(address6_unpack(pinned.ipv6->addresses[entry].addr));
 	return ip_address_of4((struct in_addr){pinned.table->entries[entry].addr_be});
 }
+
+int pinned_announce_find(struct pinned_announce pinned, struct ip_address address)
+{
+	const struct lb_addr6 packed = address6_pack(&address.in6);
+
+	if (pinned.ipv6)
+		return lb_announce6_find(pinned.ipv6, packed.half[0], packed.half[1]);
+	return lb_announce_find(pinned.table, ip_address_to4(address).s_addr);
+}

@@ -19,4 +19,6 @@ struct pinned_announce pinned_announce_map(const char *pin_dir, bool ipv6);
 void pinned_announce_unmap(struct pinned_announce pinned); /* one that is not mapped is fine */
 /* Not set: the entry is free. */
 struct ip_address pinned_announce_address(struct pinned_announce pinned, uint32_t entry);
+/* The entry of an address of the table's family, or -1. */
+int pinned_announce_find(struct pinned_announce pinned, struct ip_address address);
 #endif

@@ -18,6 +18,7 @@ from premises import WAIT_S
 from readme_examples import ClusterExample
 from support import CommandError, connect, reasons, vanish, wait_for
 from lab import switch
+from lab.announced import announced
 from lab.machine import twin
 from lab.members import START_S
 
@@ -26,6 +27,9 @@ CLEAN_S = 30
 RETURN_S = 3.5  # a client that uses its port again any sooner gets its former source port, which fits the copy
 DEFERRED_S = 120
 PROVING_ROUNDS, PAUSE_S_MIN = 3, 0.25
+TICKLE_PASSES = 3
+CHECK_PORT = 8081
+OWN_ADDRESSES = ("10.99.0.210", "10.99.0.211", "10.99.0.212")
 DIRECT, GATEWAY = "10.99.0.205", "10.99.0.201"
 SEGMENTS_OUT = struct.Struct("136xI")  # tcpi_segs_out
 UNACKED = struct.Struct("24xI")  # tcpi_unacked
@@ -324,6 +328,40 @@ class StaleHolderTest(Takeover, unittest.TestCase):
                 self.assertEqual(tickles.lines(), [], "a standby has tickled")
             for end in pair:
                 self.assertRaises(ConnectionResetError, end.recv, 100)
+
+
+class BlindStandbyTest(Takeover, unittest.TestCase):
+    keys = {"on_down": "reset", "check": {"type": "tcp", "port": CHECK_PORT, "interval": "500ms", "timeout": "400ms", "fall": 2}}
+    firewall = REJECT
+
+    def service_of(self, host):
+        """Only that node can hold its address."""
+        own = [OWN_ADDRESSES[self.lab.hosts.index(host)]]
+        return self.mesh["services"][0] | {"name": host.name, "addresses": own, "sources": own,
+                                           "constraints": [f"node.hostname=={host.name}"]}
+
+    def test_standby_that_holds_another_address_tickles_only_the_connections_of_that(self):
+        checked = self.listen(self.one, CHECK_PORT)
+        checked.listen(1000)
+        listener = self.listen(self.one, 80)
+        services = [self.mesh["services"][0], *map(self.service_of, self.lab.hosts)]
+        self.node.reload({"services": [each | {"backends": each["backends"][:1]} for each in services]}, START_S)
+        wait_for(lambda: all(row["state"] == "active" for host in self.lab.hosts for row in json.loads(host.fairlead("backends", "--json"))),
+                 START_S, "the server has passed all checks")
+        wait_for(lambda: all(announced(host)[own]["state"] == "holder" for host, own in zip(self.lab.hosts, OWN_ADDRESSES)),
+                 START_S, "each node holds its own address")
+        holder = self.serving_node()
+        blind = next(host for host in self.lab.hosts if host is not holder)
+        shared = self.open(listener, self.address, self.port)
+        own = self.open(listener, self.service_of(blind)["addresses"][0], self.port)
+        wait_for(lambda: self.active(blind) == 2, WAIT_S, "the standby has the holder's connection too")
+
+        tickles = self.client.capture("tcp[tcpflags] == tcp-syn|tcp-ack")
+        with self.filtered(self.one, f"ip saddr {blind.ip} tcp dport {CHECK_PORT} drop"):
+            self.assertRaises(ConnectionResetError, own[0].recv, 100)
+            wait_for(lambda: tickles.count_so_far() >= TICKLE_PASSES, WAIT_S, "the standby has made its passes")
+        self.assertEqual([line for line in tickles.lines() if f" {self.address}." in line], [])
+        self.assert_talking([shared])
 
 
 class OtherForwarding(Takeover):

@@ -284,7 +284,7 @@ bool servers_work(struct dataplane *dp, bool heard)
 		frees_ports = old_ports_work(&s->old_ports, t, part);
 	}
 	if (tickles_are_due(&s->tickles, t, announcer_takeovers(dp->announcer)) && !xdp_maps_wake(&dp->maps))
-		tickles_send(&s->tickles, &dp->maps.tables);
+		tickles_send(&s->tickles, &dp->maps.tables, dp->announcer);
 	if (old_frontends_are_due(&s->old_frontends, now_ms) && !xdp_maps_wake(&dp->maps))
 		old_frontends_end_flows(&s->old_frontends, &dp->maps.tables, s->next_group, part);
 	xdp_maps_rest(&dp->maps);

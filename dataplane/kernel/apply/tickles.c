@@ -80,16 +80,17 @@ static bool is_open_tcp(uint64_t word)
 }
 
 /* A standby's verdict may be wrong, and a firewall's reset of its tickle would end the flow at the holder. */
-static bool is_left_to_holder(struct lb_director_tables *t, uint64_t word)
+static bool is_left_to_holder(const struct lb_tables *tables, uint32_t index, const struct lb_conn *conn,
+			      const struct announcer *announcer)
 {
-	struct lb_env env = {.tables = t};
-
-	return lb_conn_is_elsewhere(&env, word) && t->servers[lb_conn_server(word)].forward != LB_FORWARD_LOCAL;
+	if (tables->director.servers[lb_conn_server(conn->word)].forward == LB_FORWARD_LOCAL)
+		return false;
+	return announcer_is_standby(announcer, ip_address_of6(director_conn_ends(tables, index, conn).frontend));
 }
 
-void tickles_send(struct tickles *tickles, struct lb_tables *tables)
+void tickles_send(struct tickles *tickles, const struct lb_tables *tables, const struct announcer *announcer)
 {
-	struct lb_director_tables *t = &tables->director;
+	const struct lb_director_tables *t = &tables->director;
 
 	for (uint32_t sent = 0; tickles->next < t->groups * LB_CONN_WAYS; tickles->next++) {
 		const struct lb_conn *entry = &t->conns[tickles->next];
@@ -97,14 +98,17 @@ void tickles_send(struct tickles *tickles, struct lb_tables *tables)
 		const uint32_t id = lb_conn_server(word);
 		struct lb_conn conn;
 
-		if (!is_open_tcp(word) || !(tickles->down[id / 64] >> id % 64 & 1) || is_left_to_holder(t, word))
+		if (!is_open_tcp(word) || !(tickles->down[id / 64] >> id % 64 & 1))
+			continue;
+		conn = *entry;
+		if (conn.word != word || lb_read_once(&entry->word) != word)
+			continue;
+		if (is_left_to_holder(tables, tickles->next, &conn, announcer))
 			continue;
 		if (sent == CONNECTIONS_A_SECOND)
 			return;
 		sent++;
-		conn = *entry;
-		if (conn.word == word && lb_read_once(&entry->word) == word)
-			tickle(tables, tickles->next, &conn);
+		tickle(tables, tickles->next, &conn);
 	}
 	tickles->next = 0;
 	tickles->passes--;

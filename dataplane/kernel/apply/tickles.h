@@ -9,6 +9,7 @@
  * One segment is an ACK, which conntrack finds invalid. The other repeats the other side's part of the handshake, which conntrack
  * lets pass at any number, but which older kernels answer only 1,000 times a second.
  */
+#include "dataplane/announce/announcer.h"
 #include "lbtables/lb_tables.h"
 
 struct tickles {
@@ -24,5 +25,5 @@ void tickles_follow(struct tickles *tickles, const struct lb_director_tables *ta
  * fate. So the passes begin anew when takeovers changes.
  */
 bool tickles_are_due(struct tickles *tickles, const struct lb_director_tables *tables, uint32_t takeovers);
-void tickles_send(struct tickles *tickles, struct lb_tables *tables);
+void tickles_send(struct tickles *tickles, const struct lb_tables *tables, const struct announcer *announcer);
 #endif
