@@ -183,6 +183,7 @@ static void add_service(const struct composition *c, struct pool *pool)
 	*s = *pool->file->services;
 	s->is_reply_only = pool->is_reply_only;
 	s->is_leaving = pool->leaves_at != 0;
+	s->has_stray_source = !s->is_leaving && source_is_announced_elsewhere(c->director->state, c->pools, c->count, pool);
 	s->idle_nodes = takes_part(c->director, pool) ? ~1U : ~0U; /* this node is the first */
 	c->mesh->service_count++;
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: BSD-2-Clause
 /*
  * Behind ECMP, services that share a floating source, directly or through others, form a group. Any of the group's nodes may
- * come to hold that source, so each needs the flows of all these services.
+ * come to hold that source, so each needs the flows of all these services. Services with ARP form no groups, so they cannot
+ * share a source unless they share their directors too.
  */
 #include "agent/director/internal.h"
 #include "dataplane/sync_status.h"
@@ -77,4 +78,50 @@ bool source_groups_fit(const struct mesh_state *state, const struct pool *pools,
 	for (size_t n = 0; n < state->nodes.count && copiers <= DP_SYNC_NODES_MAX; n++)
 		copiers += copies_any(pools, count, mesh_state_node_at(state, n)->id);
 	return copiers <= DP_SYNC_NODES_MAX;
+}
+
+static bool is_by_arp(const struct pool *pool)
+{
+	return pool->file && pool->file->services->balancing.announce == BALANCING_ANNOUNCE_ARP;
+}
+
+static bool announces_source_of(const struct pool *pool, const struct static_service *other)
+{
+	const struct static_service *s = pool->file->services;
+
+	for (const struct ip_address *a = other->sources; a && a < other->sources + other->source_count; a++) {
+		if (static_names_address(s, *a))
+			return true;
+		if (number_of(pool->file, *a) && mesh_sources_have(s->sources, s->source_count, *a))
+			return true;
+	}
+	return false;
+}
+
+static bool has_further_director(const struct pool *pool, const struct pool *other)
+{
+	if (!pool->told->is_constrained)
+		return true;
+	for (size_t i = 0; i < pool->told->n_directors; i++)
+		if (!pool_is_directed_by(other->told, pool->told->directors[i]))
+			return true;
+	return false;
+}
+
+static bool leaves_node_out(const struct mesh_state *state, const struct pool *pool)
+{
+	for (size_t n = 0; n < state->nodes.count; n++)
+		if (!pool_is_directed_by(pool->told, mesh_state_node_at(state, n)->id))
+			return true;
+	return false;
+}
+
+bool source_is_announced_elsewhere(const struct mesh_state *state, const struct pool *pools, size_t count, const struct pool *pool)
+{
+	if (!is_by_arp(pool) || !leaves_node_out(state, pool))
+		return false;
+	for (const struct pool *p = pools; p < pools + count; p++)
+		if (is_by_arp(p) && announces_source_of(p, pool->file->services) && has_further_director(p, pool))
+			return true;
+	return false;
 }

@@ -270,6 +270,9 @@ static bool lacks_source(const struct mesh *mesh, const struct static_service *s
 
 const char *failover_sharing_gap(const struct mesh *mesh, const struct static_service *s)
 {
+	if (s->has_stray_source && is_by_arp(s))
+		return "a node that does not direct it may hold its source, and it works only while none does; "
+		       "give it an address and a source of its own, or give all that share the source the same \"constraints\"";
 	if (!failover_sync_port(mesh))
 		return NULL;
 	if (s->has_stray_source)
@@ -336,6 +339,8 @@ const char *failover_gap(const struct mesh *mesh, const struct static_service *s
 	const bool hashes = s->balancing.scheduler == BALANCING_MH || s->balancing.scheduler == BALANCING_SH;
 	const bool is_adopted = hashes && !fullnat && !moves_from_loopback;
 
+	if (s->has_stray_source && is_by_arp(s))
+		return failover_sharing_gap(mesh, s);
 	if (!mesh->has_key || mesh->node_count == 1 || s->is_reply_only)
 		return NULL;
 	/* To its node's peers it is a removed server, which keeps only TCP connections. */

@@ -17,7 +17,7 @@ import unittest
 import unittest.mock
 
 from balancers import Cluster
-from failover import SOURCES, in_both
+from failover import FRONT, SOURCES, in_both
 from premises import FAMILIES, WAIT_S, body_of
 from support import any_address, make_socket, send_until_answered, wait_for
 from lab import bundle, image, manual, releases
@@ -33,6 +33,7 @@ STEPS = 60 if os.environ.get("FL_LONG") else 12
 RELIEF_S = 6  # a standby that outranks a holder has relieved it by then, even without its flows
 NETWORK = VIP.rsplit(".", 1)[0]
 ADDRESSES = {"a": f"{NETWORK}.71", "b": f"{NETWORK}.72", "c": twin(f"{NETWORK}.73")}
+SECOND_FRONT = "10.99.0.210"
 ALL, PAIRS = (1, 2, 3), ((1, 2), (1, 3), (2, 3))
 
 
@@ -228,6 +229,24 @@ class SharedSourcesTest(Sharing, unittest.TestCase):
         self.assertRegex(self.apply([self.entry("a", ALL)], floating=in_both(*SOURCES)),
                          'service b: .* no longer survive .* give both the same "sources"')
         wait_for(lambda: 'the same "sources"' in self.run_on(self.lab.host(3), "doctor").stdout, WAIT_S, "doctor names the cure")
+
+    def test_apply_warns_of_a_source_that_arp_may_give_to_another_node(self):
+        def by_arp(name, address, source, numbers=ALL):
+            return self.entry(name, numbers) | {"announce": "arp", "addresses": [address], "sources": [source],
+                                                "backends": [{"address": self.one.ip}]}
+
+        def said(source, narrow_source, numbers, others=ALL):
+            services = [by_arp("a", FRONT, source, others), by_arp("b", SECOND_FRONT, narrow_source, numbers)]
+            return self.apply(services, "--dry-run", "--prune", floating=SOURCES[:1])
+        warning = "warning: .* a node that does not direct it may hold its source"
+        for source in (FRONT, SOURCES[0]):
+            self.assertNotIn("warning", said(source, source, ALL))
+            self.assertNotIn("warning", said(source, SECOND_FRONT, (1, 2)))
+            self.assertNotIn("warning", said(source, source, (1, 2), (1, 2)))
+            for numbers in ((1, 2), (1,)):
+                self.assertRegex(said(source, source, numbers), warning)
+        for numbers, others in (((1, 2), (3,)), ((1,), (2,))):  # no node directs both
+            self.assertRegex(said(SOURCES[0], SOURCES[0], numbers, others), warning)
 
     def test_random_history(self):
         print("FL_SEED", SEED)
