@@ -69,12 +69,18 @@ lb_global int fl_skb_to_client6(struct __sk_buff *skb)
 	return TC_ACT_SHOT;
 }
 
-/* The frame, without a tunnel, becomes the ICMPv6 error about it. by_route: else it goes back where it came from. */
+/* The frame, without a tunnel, becomes the ICMPv6 error about it. False: none is sent. */
+static __always_inline bool fl_skb_make_icmp6(struct __sk_buff *skb, uint32_t kind, uint32_t mtu)
+{
+	return fl_icmp_allowed() && lb_make_icmp6(&(struct lb_env){0}, skb, LB_ETH_LEN, kind, mtu) && fl_skb_put_front(skb);
+}
+
+/* Sends that error. by_route: else it goes back where it came from. */
 lb_global int fl_skb_icmp6(struct __sk_buff *skb, uint32_t kind, uint32_t mtu, uint32_t by_route)
 {
 	uint8_t *data;
 
-	if (!fl_icmp_allowed() || !lb_make_icmp6(&(struct lb_env){0}, skb, LB_ETH_LEN, kind, mtu) || !fl_skb_put_front(skb))
+	if (!fl_skb_make_icmp6(skb, kind, mtu))
 		return TC_ACT_SHOT;
 	if (by_route)
 		return fl_skb_to_client6(skb);

@@ -12,7 +12,8 @@ from dpdk_test import needs_dpdk
 from failover import Balancers
 from premises import QUICK_CHECK, WAIT_S, Premises
 from proxy_cases import header_of
-from support import inside, wait_for
+from support import inside, make_socket, wait_for
+from lab.announced import wait_holder
 from lab.machine import twin
 from lab.servers import VIP, VIP6, service
 from lab.tools import BUILD, program
@@ -158,6 +159,31 @@ class StaticTcTest(StaticTest):
 @needs_dpdk
 class StaticDpdkTest(StaticTest):
     mode = "dpdk"
+
+
+class StaticPeersTest(OwnClients, Premises, unittest.TestCase):
+    """The nodes' own IPv6 addresses are neither frontends nor ends of a tunnel here."""
+    hosts = 2
+    keys = {"addresses": [twin(SHARED)], "announce": "arp", "sources": [twin(SHARED)]}
+    test_drain_waits = None  # in static mode a drain concerns one node
+
+    def publish(self, services):
+        self.serve(services, nodes=[{"name": host.name, "vtep": host.ip} for host in self.lab.hosts])
+        if "announce" in services[0]:
+            wait_holder(self.lab.hosts, twin(SHARED))
+
+    def test_ipv6(self):
+        self.check_switch(self.one, (twin(SHARED),), address=self.one.ip6, **self.keys)
+
+    def test_ipv6_is_refused_without_a_server(self):
+        self.publish([self.entry([{"address": self.one.ip6, "state": "down"}], protocols=("tcp", "udp"), **self.keys)])
+        for host in self.lab.hosts:
+            for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
+                with self.subTest(host=host.name, kind=kind), make_socket(host, kind, address="::") as client:
+                    with self.assertRaises(ConnectionRefusedError):
+                        client.connect((twin(SHARED), PORT))
+                        client.send(b"hello")
+                        client.recv(100)
 
 
 class ClusterTest(OwnClients, Cluster, unittest.TestCase):
