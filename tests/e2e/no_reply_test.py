@@ -33,6 +33,8 @@ class NoReplyTest(Cluster, unittest.TestCase):
         senders = [self.enterContext(socket.socket(type=socket.SOCK_RAW, proto=socket.IPPROTO_UDP)) for _ in range(2)]
         for number, sender in enumerate(senders, 1):  # raw, because a socket for each line would be too slow
             sender.bind((f"10.200.0.{number}", 0))
+        if IS_ALONE:  # a real client has a CPU of its own; here the nodes are still loading programs on the same ones
+            os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(1))  # of this thread
         sources = set()
         start = time.monotonic()
         for first in range(0, COUNT, BURST):
