@@ -121,20 +121,6 @@ lb_global int fl_skb_relay6(struct __sk_buff *skb)
 	return fl_direct_redirect6(skb);
 }
 
-/* As fl_skb_answer_node, or else to the client. fl_skb_to_client6 knows only those of the node's addresses that are frontends. */
-lb_global int fl_skb_answer6(struct __sk_buff *skb)
-{
-	const uint32_t client_be = (uint32_t)FL_CPU(directed)->d.flow.conn.addrs;
-	int found;
-
-	if (!fl_is_cutter(skb->ifindex) || !lb_is_machines_address(FL_LOOKUP(fl_director_state, 0), client_be))
-		return fl_skb_to_client6(skb);
-	found = fl_route6(skb);
-	if (found == BPF_FIB_LKUP_RET_NOT_FWDED || found == BPF_FIB_LKUP_RET_FWD_DISABLED)
-		return fl_skb_to_loopback(skb);
-	return fl_skb_to_client6(skb);
-}
-
 /* An IPv6 frame that is not forwarded. */
 lb_global int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
 {
@@ -145,11 +131,11 @@ lb_global int fl_skb_direct_refuse6(struct __sk_buff *skb, uint32_t action)
 	if (action == LB_DIRECT_DROP)
 		return fl_drop_or_hold(skb, s->d.reason);
 	lb_env_count(&env, s->d.reason);
-	if (action == LB_DIRECT_ICMP && fl_skb_make_icmp6(skb, lb_icmp6_kind(s->d.icmp_type, s->d.icmp_code), s->d.icmp_mtu))
-		return fl_skb_answer6(skb);
+	if (action == LB_DIRECT_ICMP)
+		return fl_skb_icmp6(skb, lb_icmp6_kind(s->d.icmp_type, s->d.icmp_code), s->d.icmp_mtu, true);
 	if (action != LB_DIRECT_RESET || !lb_make_reset6(&env, skb, LB_ETH_LEN) || !fl_skb_put_front(skb))
 		return TC_ACT_SHOT;
-	return fl_skb_answer6(skb);
+	return fl_skb_to_client6(skb);
 }
 
 /* Checks a reply against its route. fl_skb_to_client6 knows the ways to IPv6 clients that the helper does not find. */

@@ -48,10 +48,16 @@ lb_global int fl_skb_put_front(struct __sk_buff *skb)
 							BPF_F_PSEUDO_HDR | (front->udp ? BPF_F_MARK_MANGLED_0 : 0));
 }
 
+static __always_inline bool fl_is_link_local6(struct lb_addr6 address)
+{
+	return ((uint16_t)address.half[0] & LB_BE16(0xffc0)) == LB_BE16(0xfe80);
+}
+
 /* To the current packet's client, by the node's routes. */
 lb_global int fl_skb_to_client6(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	const struct bpf_fib_lookup *fib = FL_CPU(fib);
 	const int found = fl_route6(skb);
 
@@ -63,24 +69,21 @@ lb_global int fl_skb_to_client6(struct __sk_buff *skb)
 		return fl_redirect_by(fib);
 	if (lb_client6_flags(&(struct lb_env){0}) & LB_ADDRESS6_OWN)
 		return fl_skb_to_loopback(skb);
-	/* The helper takes no link-local client, and nothing at all while the loopback interface does not forward. */
-	if (found == BPF_FIB_LKUP_RET_NOT_FWDED || found == BPF_FIB_LKUP_RET_FWD_DISABLED)
+	/* The helper takes no link-local address, and nothing at all while the loopback interface does not forward. */
+	if (found == BPF_FIB_LKUP_RET_FWD_DISABLED || fl_is_link_local6(p6->client) || fl_is_link_local6(p6->frontend))
 		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
+	/* Another address of the machine, or one without a route, for which the redirect fails. */
+	if (found == BPF_FIB_LKUP_RET_NOT_FWDED)
+		return fl_skb_to_loopback(skb);
 	return TC_ACT_SHOT;
 }
 
-/* The frame, without a tunnel, becomes the ICMPv6 error about it. False: none is sent. */
-static __always_inline bool fl_skb_make_icmp6(struct __sk_buff *skb, uint32_t kind, uint32_t mtu)
-{
-	return fl_icmp_allowed() && lb_make_icmp6(&(struct lb_env){0}, skb, LB_ETH_LEN, kind, mtu) && fl_skb_put_front(skb);
-}
-
-/* Sends that error. by_route: else it goes back where it came from. */
+/* The frame, without a tunnel, becomes the ICMPv6 error about it. by_route: else it goes back where it came from. */
 lb_global int fl_skb_icmp6(struct __sk_buff *skb, uint32_t kind, uint32_t mtu, uint32_t by_route)
 {
 	uint8_t *data;
 
-	if (!fl_skb_make_icmp6(skb, kind, mtu))
+	if (!fl_icmp_allowed() || !lb_make_icmp6(&(struct lb_env){0}, skb, LB_ETH_LEN, kind, mtu) || !fl_skb_put_front(skb))
 		return TC_ACT_SHOT;
 	if (by_route)
 		return fl_skb_to_client6(skb);

@@ -3,6 +3,7 @@
 """A program on the node as a client of a service with on_down: reset, as a connection pool before a database is."""
 import contextlib
 import select
+import signal
 import socket
 import sys
 import unittest
@@ -84,6 +85,24 @@ class OwnClients:
                     end.recv(1)
             for host in self.lab.hosts:
                 self.open(new, host, frontends[0])
+
+    def check_reset_after_handover(self, server, front, address):
+        """The socket of a former standby keeps its route, so its segments come back from the link."""
+        listener, checked = self.listen(server, TARGET), self.listen(server, OTHER)
+        self.publish([self.entry([{"address": address}], check={"type": "tcp", "port": OTHER, **QUICK_CHECK},
+                                 addresses=[front], announce="arp", sources=[front])])
+        holder = wait_holder(self.lab.hosts, front)
+        others = [host for host in self.lab.hosts if host is not holder]
+        discard_trials(listener)
+        pairs = [self.open(listener, host, front) for host in others]
+        holder.kill_daemon(signal.SIGTERM)
+        wait_holder(others, front, others)
+        for pair in pairs:
+            self.talk(*pair)
+        checked.close()
+        for client, _ in pairs:
+            with self.assertRaises(ConnectionResetError):
+                client.recv(1)
 
     def test_drain_waits(self):
         listener = self.listen(self.one, TARGET)
@@ -175,15 +194,27 @@ class StaticPeersTest(OwnClients, Premises, unittest.TestCase):
     def test_ipv6(self):
         self.check_switch(self.one, (twin(SHARED),), address=self.one.ip6, **self.keys)
 
-    def test_ipv6_is_refused_without_a_server(self):
-        self.publish([self.entry([{"address": self.one.ip6, "state": "down"}], protocols=("tcp", "udp"), **self.keys)])
+    def check_refused(self, port):
         for host in self.lab.hosts:
             for kind in (socket.SOCK_STREAM, socket.SOCK_DGRAM):
                 with self.subTest(host=host.name, kind=kind), make_socket(host, kind, address="::") as client:
                     with self.assertRaises(ConnectionRefusedError):
-                        client.connect((twin(SHARED), PORT))
+                        client.connect((twin(SHARED), port))
                         client.send(b"hello")
                         client.recv(100)
+
+    def test_ipv6_is_refused_without_a_server(self):
+        self.publish([self.entry([{"address": self.one.ip6, "state": "down"}], protocols=("tcp", "udp"), **self.keys)])
+        self.check_refused(PORT)
+
+    def test_announced_ipv6_address_answers_pings_and_refuses_other_ports(self):
+        self.publish([self.entry([{"address": self.one.ip6}], **self.keys)])
+        self.check_refused(OTHER)
+        for host in self.lab.hosts:
+            host.run(["ping", "-c", "1", "-w", WAIT_S, twin(SHARED)])
+
+    def test_z_ipv6_client_of_a_successor_is_reset(self):
+        self.check_reset_after_handover(self.one, twin(SHARED), self.one.ip6)
 
 
 class ClusterTest(OwnClients, Cluster, unittest.TestCase):
@@ -256,6 +287,10 @@ class ClusterTest(OwnClients, Cluster, unittest.TestCase):
         self.add(self.one, "route", f"blackhole {standby.ip}")
         wait_for(lambda: self.rows(standby)[self.two.ip]["state"] == "active", WAIT_S, "the standby has lost the primary")
         self.open(listener, standby, SHARED)
+
+    def test_x_client_of_a_successor_is_reset_on_a_second_link(self):
+        self.addCleanup(self.revive)
+        self.check_reset_after_handover(self.inner, INNER, self.inner.ip)
 
     def test_z_connections_outlast_the_holder(self):
         listener = self.listen(self.one, TARGET)
