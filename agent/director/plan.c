@@ -211,6 +211,19 @@ static void withhold_addresses(const struct director *d, struct dp_plan *plan)
 			others->addresses[plan->dp.withheld_count++] = others->addresses[i];
 }
 
+/* A peer sends the flows of all its services. Without this list, those of the others would look like a wrong configuration. */
+static void list_foreign_services(const struct director *d, struct dp_plan *plan)
+{
+	uint64_t *names = dp_plan_take(plan, d->pool_count, sizeof(*names));
+
+	if (!names)
+		return;
+	plan->dp.foreign_services = names;
+	for (const struct pool *p = d->pools; p < d->pools + d->pool_count; p++)
+		if (p->file && !p->is_reply_only && !pool_is_directed_by(p->told, d->node_id))
+			names[plan->dp.foreign_count++] = ring_name(p->file->services->name, strlen(p->file->services->name));
+}
+
 static void log_warning(const struct director *d, const struct error *warning)
 {
 	struct error line;
@@ -256,6 +269,7 @@ void director_plan(void *director, struct dp_plan *plan)
 	add_pools(director, plan);
 	add_ways_in_by_vips(director, plan);
 	withhold_addresses(director, plan);
+	list_foreign_services(director, plan);
 	keep_own_ports(director, plan);
 	warn_of_limits(director, plan);
 }

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <netinet/tcp.h>
+#include <stdlib.h>
 #include <sys/param.h>
 #include <unistd.h>
 
@@ -121,6 +122,14 @@ static void send_table(struct sync_peers *all, struct sync_peer *p)
 	sync_lending_greet(all, p);
 }
 
+static bool is_foreign(const struct sync_peers *all, const struct copy *copy)
+{
+	for (uint32_t i = 0; i < all->foreign_count; i++)
+		if (all->foreign_services[i] == copy->service)
+			return true;
+	return false;
+}
+
 static void import(struct sync_peers *all, struct sync_peer *p, const struct frame *frame, uint32_t origin, uint32_t age_ms)
 {
 	struct dp_sync_peer *status = status_of(all, p);
@@ -132,6 +141,10 @@ static void import(struct sync_peers *all, struct sync_peer *p, const struct fra
 
 		if (result == COPY_TAKEN)
 			continue;
+		if (result == COPY_UNKNOWN && is_foreign(all, &copies[i])) {
+			p->has_foreign = true;
+			continue;
+		}
 		if (result == COPY_FULL)
 			status->full++;
 		else
@@ -165,6 +178,7 @@ static void take_frame(struct sync_peers *all, struct sync_peer *p, const struct
 		copies_doubt(&all->copies, origin);
 		status_of(all, p)->state = DP_SYNC_COPYING;
 		p->renew_ms = p->scan = 0;
+		p->has_foreign = false;
 		break;
 	case FRAME_COPIES:
 		import(all, p, frame, origin, (uint32_t)(offset_ms - p->offset_ms));
@@ -464,7 +478,7 @@ nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], 
 void sync_peers_retry(struct sync_peers *all, bool has_grown)
 {
 	FOR_EACH_PEER (all, p) {
-		if (p->renew_ms)
+		if (p->renew_ms || (p->has_foreign && !has_grown))
 			p->renew_ms = now_of(all);
 		if (has_grown && p->next_entry != UINT32_MAX)
 			p->next_entry = 0;
@@ -500,4 +514,5 @@ void sync_peers_close(struct sync_peers *all)
 	sync_lending_close(all);
 	sync_succession_close(&all->succession);
 	copies_free(&all->copies);
+	free(all->foreign_services);
 }

@@ -21,6 +21,7 @@ struct sync_peer {
 	uint64_t from_id, dial_ms, acked_ms, renew_ms;
 	uint64_t scan, scan_ms, drifted_ms;
 	uint64_t offset_ms; /* from its clock to this node's, by its quickest frame; it wraps around */
+	bool has_foreign;   /* some were of a foreign service, so they are missing if this node comes to direct that */
 	/* Of those to it. */
 	uint64_t to_id, acked_scan;
 	uint64_t confirmed_ms;      /* when it last acknowledged a new scan */
@@ -41,6 +42,8 @@ struct sync_peers {
 	struct sync_board *board;
 	struct sync_intake intake;
 	struct standing_revision revision; /* the board has it only while this node could serve */
+	uint64_t *foreign_services;        /* as in struct dp_mesh; sync_peers_close frees it */
+	uint32_t foreign_count;
 	bool holds_imports;
 	bool table_can_grow; /* so copies wait for room, and are not dropped */
 
@@ -61,7 +64,7 @@ void sync_peers_close(struct sync_peers *all);
 void sync_peers_accept(struct sync_peers *all);
 /* Does what is due. Returns how many descriptors to poll, and for how long. The first is the listener. */
 nfds_t sync_peers_work(struct sync_peers *all, struct pollfd fds[SYNC_FDS_MAX], int *timeout_ms);
-/* The tables have changed, so copies that were dropped may fit now. has_grown: the entries have other indexes. */
+/* Copies that were dropped may fit now. has_grown: the entries have other indexes; else the services have changed. */
 void sync_peers_retry(struct sync_peers *all, bool has_grown);
 /* Schedules the last scan. True: all peers have it. */
 bool sync_peers_hand_over(struct sync_peers *all);

@@ -378,10 +378,42 @@ static int follow_sources(struct sync *s, const struct dp_mesh *mesh)
 	return err;
 }
 
+/* It changes whenever a copy of an unknown service may have become one of a known or a foreign service. */
+static uint64_t digest_of_services(const struct dp_mesh *mesh)
+{
+	uint64_t digest = mesh->via6_count;
+
+	for (uint32_t i = 0; i < mesh->service_count; i++)
+		digest += ring_name(mesh->services[i].name, strlen(mesh->services[i].name));
+	for (uint32_t i = 0; i < mesh->foreign_count; i++)
+		digest += ring_name(&mesh->foreign_services[i], sizeof(mesh->foreign_services[i]));
+	return digest;
+}
+
+static int follow_services(struct sync *s, const struct dp_mesh *mesh)
+{
+	const uint64_t digest = digest_of_services(mesh);
+	uint64_t *foreign = calloc(mesh->foreign_count + 1, sizeof(*foreign));
+
+	if (!foreign)
+		return -ENOMEM;
+	for (uint32_t i = 0; i < mesh->foreign_count; i++)
+		foreign[i] = mesh->foreign_services[i];
+	lock(s);
+	free(s->peers.foreign_services);
+	s->peers.foreign_services = foreign;
+	s->peers.foreign_count = mesh->foreign_count;
+	if (s->services_digest != digest)
+		sync_peers_retry(&s->peers, false);
+	s->services_digest = digest;
+	s->peers.revision = mesh->revision;
+	unlock_and_wake(s);
+	return 0;
+}
+
 static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct dp_mesh *mesh, struct error *error)
 {
 	const bool awaits_flows = !*sync || (*sync)->logged.awaits_flows;
-	uint64_t services_digest = mesh->via6_count;
 
 	if (*sync && !follow_peers(*sync, mesh)) {
 		stop(*sync, 0);
@@ -401,14 +433,8 @@ static int follow_mesh(struct sync **sync, struct sync_setup setup, const struct
 	sync_follow_tables(*sync);
 	if (follow_sources(*sync, mesh))
 		return error_set(error, -ENOMEM, "no memory for the list of shared sources");
-	for (uint32_t i = 0; i < mesh->service_count; i++)
-		services_digest += ring_name(mesh->services[i].name, strlen(mesh->services[i].name));
-	lock(*sync);
-	if ((*sync)->services_digest != services_digest)
-		sync_peers_retry(&(*sync)->peers, false);
-	(*sync)->services_digest = services_digest;
-	(*sync)->peers.revision = mesh->revision;
-	unlock_and_wake(*sync);
+	if (follow_services(*sync, mesh))
+		return error_set(error, -ENOMEM, "no memory for the list of other nodes' services");
 	return 0;
 }
 

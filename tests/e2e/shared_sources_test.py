@@ -21,7 +21,7 @@ from failover import FRONT, SOURCES, in_both
 from premises import FAMILIES, WAIT_S, body_of
 from support import any_address, make_socket, send_until_answered, wait_for
 from lab import bundle, image, manual, releases
-from lab.announced import announced
+from lab.announced import announced, wait_holder
 from lab.connections import Connections
 from lab.machine import twin
 from lab.members import START_S, make_members
@@ -263,6 +263,39 @@ class SharedSourcesTest(Sharing, unittest.TestCase):
                 self.configure(**directors)
             self.judge()
             self.open_everywhere()
+
+
+class OwnSourcesTest(Cluster, unittest.TestCase):
+    """With ARP. Each node gets the copies of both services, but host1 and host3 direct only one."""
+    fronts = {"a": FRONT, "b": SECOND_FRONT}
+
+    def configure(self, **directors):
+        services = [service(name, LINES, LINES, [self.one], addresses=[self.fronts[name]], announce="arp", sources=[self.fronts[name]],
+                            constraints=[f"node.hostname!=host{number}" for number in ALL if number not in numbers])
+                    for name, numbers in directors.items()]
+        self.assertNotIn("warning", self.apply(services))
+
+    def flows_of(self, name, host):
+        return sum(row["active"] for row in json.loads(host.fairlead("backends", "--json")) if row["service"] == name)
+
+    def test_copies_of_other_nodes_services_are_no_fault_and_come_again_when_needed(self):
+        first, second, third = self.lab.hosts
+        self.configure(a=(2, 3), b=(1, 2))
+        wait_holder([second, third], FRONT)
+        wait_holder([first, second], SECOND_FRONT)
+        wait_for(lambda: all(self.metric(host, "failover_ready") == 1 for host in self.lab.hosts), START_S, "connections would survive")
+        dropped = [self.metric(host, "sync_dropped_copies_total") for host in self.lab.hosts]
+        connections = self.enterContext(Connections(self.client, LINES))
+        connections.open([*self.fronts.values()], 8)
+        wait_for(lambda: all(self.metric(host, 'sync_copies_total.*"received"') >= 8 for host in (first, third)), WAIT_S, "the copies arrive")
+        wait_for(lambda: all(self.metric(host, "failover_ready") == 1 for host in self.lab.hosts), WAIT_S, "connections would survive")
+        self.assertEqual([self.metric(host, "sync_dropped_copies_total") for host in self.lab.hosts], dropped)
+
+        idle = self.flows_of("a", second)
+        self.assertGreater(idle, 0)
+        self.configure(a=ALL, b=(1, 2))
+        wait_for(lambda: self.flows_of("a", first) == idle, WAIT_S, "host1 has the idle connections of its new service")
+        self.assertEqual([*map(str, connections.verdict().broken)], [])
 
 
 class BesideTasksTest(Sharing, unittest.TestCase):

@@ -217,6 +217,7 @@ LONGER = (
     "e2e/scale_test",  # connections_test.ClusterTest
     "e2e/server_names_test.StaticNamesTest",  # ClusterNamesTest
     "e2e/shared_sources_test.BesideTasksTest",  # SharedSourcesTest, servers_to_tasks_test
+    "e2e/shared_sources_test.OwnSourcesTest",  # SharedSourcesTest
     "e2e/shared_sources_test.SharedSourcesTest.test_random_*",  # its other cases
     "e2e/shared_sources_test.SharedSourcesTest.test_upgrade_*",  # failover_test.OldPeerTest
     "e2e/commands_test.ClusterTest.test_no_option_*",  # test_examples_as_text_and_json, unit test cli_table
