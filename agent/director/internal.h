@@ -90,7 +90,7 @@ void source_groups_find(struct pool *pools, size_t count, const struct mesh *set
 struct source_groups source_groups_of(const struct pool *pools, size_t count, const char *node_id, bool counts_left);
 /* Can the nodes of each group copy flows to each other, without any node getting too many peers? */
 bool source_groups_fit(const struct mesh_state *state, const struct pool *pools, size_t count);
-/* May a node that does not direct this service with ARP hold one of its sources, for another service? */
+/* May a node that does not direct this service with ARP hold one of its sources or its servers' gateway, for another service? */
 bool source_is_announced_elsewhere(const struct mesh_state *state, const struct pool *pools, size_t count, const struct pool *pool);
 
 /* plan.c */

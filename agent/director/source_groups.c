@@ -2,10 +2,11 @@
 /*
  * Behind ECMP, services that share a floating source, directly or through others, form a group. Any of the group's nodes may
  * come to hold that source, so each needs the flows of all these services. Services with ARP form no groups, so they cannot
- * share a source unless they share their directors too.
+ * share a source, or a gateway of nat servers, unless they share their directors too.
  */
 #include "agent/director/internal.h"
 #include "dataplane/sync_status.h"
+#include "lbtables/director/director.h"
 
 /* The position in mesh.floating, counted from 1. 0: it is not listed. */
 static uint32_t number_of(const struct mesh *settings, struct ip_address source)
@@ -98,6 +99,37 @@ static bool announces_source_of(const struct pool *pool, const struct static_ser
 	return false;
 }
 
+/* The servers' routes are not known here. */
+static bool may_share_subnet(struct ip_address a, struct ip_address b)
+{
+	const bool ipv6 = ip_address_is6(a);
+	const size_t bytes = (ipv6 ? 0 : sizeof(a.in6) - sizeof(struct in_addr)) + director_subnet_guess(ipv6) / 8;
+
+	return !memcmp(&a.in6, &b.in6, bytes);
+}
+
+static bool has_nat_server_beside(const struct static_service *s, struct ip_address address)
+{
+	for (const struct static_backend *b = s->backends; b && b < s->backends + s->backend_count; b++)
+		if (b->forward == LB_FORWARD_NAT && !mesh_is_name(b) && may_share_subnet(b->address, address))
+			return true;
+	return false;
+}
+
+/* The directors of each service with nat servers announce the floating addresses that may be gateways (compose.c). */
+static bool announces_gateway_of(const struct pool *pool, const struct static_service *other)
+{
+	for (const struct ip_address *a = pool->file->floating; a < pool->file->floating + pool->file->floating_count; a++)
+		if (has_nat_server_beside(other, *a) && has_nat_server_beside(pool->file->services, *a))
+			return true;
+	return false;
+}
+
+static bool announces_way_back_of(const struct pool *pool, const struct static_service *other)
+{
+	return is_by_arp(pool) && (announces_source_of(pool, other) || announces_gateway_of(pool, other));
+}
+
 static bool has_further_director(const struct pool *pool, const struct pool *other)
 {
 	if (!pool->told->is_constrained)
@@ -121,7 +153,7 @@ bool source_is_announced_elsewhere(const struct mesh_state *state, const struct 
 	if (!is_by_arp(pool) || !leaves_node_out(state, pool))
 		return false;
 	for (const struct pool *p = pools; p < pools + count; p++)
-		if (is_by_arp(p) && announces_source_of(p, pool->file->services) && has_further_director(p, pool))
+		if (announces_way_back_of(p, pool->file->services) && has_further_director(p, pool))
 			return true;
 	return false;
 }

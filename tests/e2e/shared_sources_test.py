@@ -248,6 +248,21 @@ class SharedSourcesTest(Sharing, unittest.TestCase):
         for numbers, others in (((1, 2), (3,)), ((1,), (2,))):  # no node directs both
             self.assertRegex(said(SOURCES[0], SOURCES[0], numbers, others), warning)
 
+    def test_apply_warns_of_a_gateway_that_arp_may_give_to_another_node(self):
+        def by_nat(name, address, numbers, server):
+            made = self.entry(name, numbers) | {"announce": "arp", "addresses": [address], "forward": "nat", "backends": [{"address": server}]}
+            del made["sources"]
+            return made
+
+        def said(numbers, others, server=self.two.ip):
+            services = [by_nat("a", FRONT, others, self.one.ip), by_nat("b", SECOND_FRONT, numbers, server)]
+            return self.apply(services, "--dry-run", "--prune", floating=SOURCES[:1])
+        warning = "a node that does not direct it may hold its servers' gateway"
+        self.assertIn(warning, said((1, 2), (2, 3)))
+        self.assertIn(warning, said((1, 2), ALL))
+        self.assertNotIn(warning, said((1, 2), (1, 2)))
+        self.assertNotIn(warning, said((1, 2), (2, 3), self.client.ip))
+
     def test_random_history(self):
         print("FL_SEED", SEED)
         chance = random.Random(SEED)
