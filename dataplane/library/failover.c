@@ -272,7 +272,7 @@ const char *failover_sharing_gap(const struct mesh *mesh, const struct static_se
 {
 	if (s->has_stray_source && is_by_arp(s) && families_by(mesh, s, LB_FORWARD_NAT, LB_FORWARD_NAT))
 		return "a node that does not direct it may hold its servers' gateway, and it works only while none does; "
-		       "give all services that use that gateway the same \"constraints\"";
+		       "give all nat services with servers in that subnet the same \"constraints\"";
 	if (s->has_stray_source && is_by_arp(s))
 		return "a node that does not direct it may hold its source, and it works only while none does; "
 		       "give it an address and a source of its own, or give all that share the source the same \"constraints\"";
