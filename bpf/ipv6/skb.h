@@ -6,6 +6,8 @@
 #include "bpf/ipv6/ipsec.h"
 #include "bpf/release.h"
 #include "bpf/wireguard.h"
+#include "lbtables/director/lb_conn6.h"
+#include "lbtables/director/lb_filter.h"
 #include "lbtables/packet/lb_translate.h"
 
 /* After the decision has rewritten a packet in place. IPv6 has no header checksum that would keep the sum of an skb with
@@ -48,16 +50,19 @@ lb_global int fl_skb_put_front(struct __sk_buff *skb)
 							BPF_F_PSEUDO_HDR | (front->udp ? BPF_F_MARK_MANGLED_0 : 0));
 }
 
-static __always_inline bool fl_is_link_local6(struct lb_addr6 address)
+/* The table of addresses need not have all of the machine's. The filter exists from the node's first server on. */
+lb_global int fl_client6_is_machine(void)
 {
-	return ((uint16_t)address.half[0] & LB_BE16(0xffc0)) == LB_BE16(0xfe80);
+	const struct lb_director *director = FL_LOOKUP(fl_director, 0);
+	const struct lb_packet6 *p6 = FL_CPU(packet6);
+
+	return director && lb_is_machines_address(FL_LOOKUP(fl_director_state, 0), lb_conn_name(director, p6->client));
 }
 
 /* To the current packet's client, by the node's routes. */
 lb_global int fl_skb_to_client6(struct __sk_buff *skb)
 {
 	const struct lb_config *config = FL_LOOKUP(fl_config, 0);
-	const struct lb_packet6 *p6 = FL_CPU(packet6);
 	const struct bpf_fib_lookup *fib = FL_CPU(fib);
 	const int found = fl_route6(skb);
 
@@ -69,13 +74,12 @@ lb_global int fl_skb_to_client6(struct __sk_buff *skb)
 		return fl_redirect_by(fib);
 	if (lb_client6_flags(&(struct lb_env){0}) & LB_ADDRESS6_OWN)
 		return fl_skb_to_loopback(skb);
-	/* The helper takes no link-local address, and nothing at all while the loopback interface does not forward. */
-	if (found == BPF_FIB_LKUP_RET_FWD_DISABLED || fl_is_link_local6(p6->client) || fl_is_link_local6(p6->frontend))
-		return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
-	/* Another address of the machine, or one without a route, for which the redirect fails. */
-	if (found == BPF_FIB_LKUP_RET_NOT_FWDED)
+	if (found != BPF_FIB_LKUP_RET_NOT_FWDED && found != BPF_FIB_LKUP_RET_FWD_DISABLED)
+		return TC_ACT_SHOT;
+	if (fl_client6_is_machine())
 		return fl_skb_to_loopback(skb);
-	return TC_ACT_SHOT;
+	/* The helper takes no link-local client, misses the uplink's own rules, and needs loopback to forward. */
+	return (int)bpf_redirect_neigh(config->uplink_ifindex, (void *)0, 0, 0);
 }
 
 /* The frame, without a tunnel, becomes the ICMPv6 error about it. by_route: else it goes back where it came from. */

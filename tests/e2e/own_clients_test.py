@@ -16,7 +16,7 @@ from proxy_cases import header_of
 from support import inside, make_socket, wait_for
 from lab.announced import wait_holder
 from lab.machine import twin
-from lab.servers import VIP, VIP6, service
+from lab.servers import HTTP, VIP, VIP6, service
 from lab.tools import BUILD, program
 
 PORT, TARGET, OTHER = 8100, 8101, 8102
@@ -212,6 +212,15 @@ class StaticPeersTest(OwnClients, Premises, unittest.TestCase):
         self.check_refused(OTHER)
         for host in self.lab.hosts:
             host.run(["ping", "-c", "1", "-w", WAIT_S, twin(SHARED)])
+
+    def test_client_behind_a_rule_of_the_uplink_is_not_taken_for_the_node(self):
+        self.publish([service("web", HTTP, HTTP, [{"address": self.one.ip6}], **self.keys)])
+        for host in self.lab.hosts:
+            gateway = host.output("ip -6 route show default").split()[2]
+            self.change(host, f"ip -6 route add default via {gateway} table 77", "ip -6 route flush table 77")
+            self.change(host, f"ip -6 rule add oif {host.uplink} table 77", "ip -6 rule del table 77")
+            self.change(host, "ip -6 route del default", f"ip -6 route add default via {gateway}")
+        self.wait_served(twin(SHARED), within=WAIT_S)
 
     def test_z_ipv6_client_of_a_successor_is_reset(self):
         self.check_reset_after_handover(self.one, twin(SHARED), self.one.ip6)
