@@ -29,13 +29,14 @@ static void take_out_ejected(struct director *d, struct dp_plan *plan)
 		outliers_take_out_servers(d->outliers, &plan->services[i]);
 }
 
+/* This node's IPv4 addresses do not count: the leader may list one that it has lost, and the plan has the others already. */
 static bool is_a_nodes(const struct dp_plan *plan, uint32_t vias, uint32_t vias6, struct ip_address address)
 {
 	for (uint32_t i = 0; i < vias6; i++)
 		if (IN6_ARE_ADDR_EQUAL(&plan->vias6[i].address, &address.in6))
 			return true;
 	for (uint32_t i = 0; i < vias && !ip_address_is6(address); i++)
-		if (plan->vias[i].addr_be == ip_address_to4(address).s_addr)
+		if (plan->vias[i].addr_be == ip_address_to4(address).s_addr && plan->vias[i].vtep_be != plan->dp.vtep.s_addr)
 			return true;
 	return false;
 }

@@ -3,14 +3,18 @@
 """A command succeeds only if its change is in force at the nodes that serve."""
 import json
 import signal
+import time
 import unittest
 
 from balancers import Cluster
 from failover import FRONT
-from premises import WAIT_S
+from premises import WAIT_S, body_of
 from support import wait_for
 from lab.announced import wait_holder
 from lab.members import START_S
+from lab.servers import VIP
+
+WATCHED_S = 3
 
 
 class InForceTest(Cluster, unittest.TestCase):
@@ -75,6 +79,23 @@ class InForceTest(Cluster, unittest.TestCase):
         self.manager.fairlead("weight", "web", self.one.ip, 3)
         self.revive()
         wait_for(lambda: weights() == {self.one.ip: 3, self.two.ip: 2}, WAIT_S, "only the first override has ended")
+
+
+class DroppedAddressTest(Cluster, unittest.TestCase):
+    def test_node_serves_an_address_that_its_interface_has_lost_without_asking_the_leader(self):
+        *others, last = self.lab.hosts  # the first one leads
+        self.apply([self.web(addresses=[VIP])])
+        self.farm.route(others[:1])
+        self.wait_served(VIP, port=8000)
+        last.run(f"ip address add {VIP}/32 dev {last.uplink}")
+        wait_for(lambda: not body_of(self.client, VIP, 8000), WAIT_S, "the leader has told the others that the address is host3's")
+        for host in others:
+            host.kill_daemon()
+        self.farm.route([last])
+        last.run(f"ip address delete {VIP}/32 dev {last.uplink}")
+        for _ in range(WATCHED_S * 5):  # the node must not lose it at any time
+            self.assertTrue(body_of(self.client, VIP, 8000, timeout=WAIT_S))
+            time.sleep(0.2)
 
 
 class RemovedTest(Cluster, unittest.TestCase):
