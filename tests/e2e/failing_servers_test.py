@@ -42,8 +42,12 @@ listen web
 
 
 class FailingServers(Example):
+    def retries_after(self, server):
+        """One series alone: those of the servers that other tests have removed end with their last flows."""
+        return Balancers.metric(self.serving_node(), f'server_retries_total{{service="web",task="{self.family(server.ip)}"')
+
     def test_server_is_killed(self):
-        retries = Balancers.metric(self.serving_node(), "server_retries_total")
+        retries = self.retries_after(self.one)
         with self.clients() as arrivals:
             self.kill(self.one)
             self.wait_out("ejected", "failed")
@@ -51,7 +55,7 @@ class FailingServers(Example):
                 self.wait_out("failed")
             self.start(self.one)
         self.judge(arrivals, refuses=True)
-        self.assertGreater(Balancers.metric(self.serving_node(), "server_retries_total"), retries)
+        self.assertGreater(self.retries_after(self.one), retries)
 
     def test_server_is_silenced(self):
         with self.clients() as arrivals, self.filtered(self.one, "meta l4proto tcp drop"):
