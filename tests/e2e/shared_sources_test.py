@@ -98,11 +98,14 @@ class Sharing(Cluster):
         def wanted(host):
             return {name for name, numbers in self.directors.items() if host in self.running(numbers)}
 
+        def has_both_families(addresses):
+            return {":" in address for address in addresses} == {False, True}
+
         def is_settled():
             held = [self.held(host) for host in hosts]
-            return all(held) and sorted(sum(map(list, held), [])) == sorted(in_both(*SOURCES))
+            return all(map(has_both_families, held)) and sorted(sum(map(list, held), [])) == sorted(in_both(*SOURCES))
         wait_for(lambda: all(directs(host) == wanted(host) for host in self.running()), START_S, "each node lists only its own services")
-        wait_for(is_settled, START_S, "each source has one holder, and each director has a source")
+        wait_for(is_settled, START_S, "each source has one holder, and each director has a source of each family")
 
     def wait_ready(self):
         hosts = self.running(set().union(*self.directors.values()))
