@@ -117,7 +117,8 @@ class Example(Premises):
         after_s = [each.began - max((struck for began, struck in self.faults if began <= each.ended), default=0) for each in repeated]
         print(f"{self.id()}: {len(arrivals.all)} clients, {len(failed)} failed, {len(repeated)} repeated a SYN, the last "
               f"{max(after_s, default=0):.3f} s after a fault; the longest handshake took {slowest_s:.3f} s")
-        self.assertEqual(collections.Counter(each.result for each in failed if not self.is_accepted_before_fault(each)), {})
+        lost = [each for each in failed if not self.is_accepted_before_fault(each)]
+        self.assertEqual(collections.Counter(each.result for each in lost), {}, f"the first: {lost[:3]}; the faults: {self.faults}")
         if IS_ALONE:
             self.assertLessEqual(slowest_s, longest_s)
         if IS_ALONE and refuses:
