@@ -13,7 +13,12 @@ import sys
 import tempfile
 import zlib
 
-LINE_INFO_BYTES = 16
+Record = tuple[int, ...]
+
+FUNC_INFO = struct.Struct("<2I")  # the instruction's offset, and the type
+LINE_INFO = struct.Struct("<4I")  # the instruction's offset, the file, the source text, and line_col
+TABLE_HEADER = struct.Struct("<2I")  # the section's name, and the number of records
+LINES_LENGTH_AT = 20  # line_info_len in the header of .BTF.ext
 COLUMN_MASK = 0x3ff  # of line_col. The verifier prints no columns, and they compress badly
 BYTES_PER_ROW = 32
 
@@ -34,38 +39,61 @@ def section_at(elf: bytearray, wanted: bytes) -> int:
     return next(offset for name, offset in sections if elf.startswith(wanted + b"\0", sections[names][1] + name))
 
 
-def line_runs(elf: bytearray) -> list[tuple[int, int]]:
-    """(offset, count) of the line info of each section. The kernel's btf.rst has the format."""
+def read_tables(elf: bytearray, at: int, length: int, record: struct.Struct) -> dict[int, list[Record]]:
+    """A part of .BTF.ext: the records of each section, by the offset of its name. The kernel's btf.rst has the format."""
+    end = at + length
+    if struct.unpack_from("<I", elf, at) != (record.size,):
+        sys.exit("skeleton.py: .BTF.ext has records of an unknown size")
+    at += 4
+    tables = {}
+    while at < end:
+        name, count = TABLE_HEADER.unpack_from(elf, at)
+        at += TABLE_HEADER.size
+        tables[name] = list(record.iter_unpack(elf[at:at + count * record.size]))
+        at += count * record.size
+    return tables
+
+
+def shorten(lines: list[Record], functions: list[Record]) -> list[Record]:
+    """
+    A record holds until the next one, so only a new line needs one. Line 0 is none: clang gives it to code that serves
+    several lines. The kernel also wants a record at the start of each function.
+    The records have no source text (meson.build). Linux 6.1 prints only that, so each gets its file's name in its place.
+    """
+    starts = {offset for offset, _ in functions}
+    kept: list[Record] = []
+    for offset, file, _, position in lines:
+        line = position & ~COLUMN_MASK
+        place = (file, file, line)
+        if offset in starts or (line != 0 and place != kept[-1][1:]):
+            kept.append((offset, *place))
+    return kept
+
+
+def shorten_line_info(elf: bytearray) -> list[tuple[int, int]]:
+    """In place. Returns (offset, count) of each section's records."""
     if b".BTF.ext\0" not in elf:  # it has no program
         return [(0, 0)]
     start = section_at(elf, b".BTF.ext")
-    header_size, offset, length = struct.unpack_from("<4xI8xII", elf, start)
-    at = start + header_size + offset
-    end, runs = at + length, []
-    if struct.unpack_from("<I", elf, at) != (LINE_INFO_BYTES,):
-        sys.exit("skeleton.py: the line info has records of an unknown size")
-    at += 4
-    while at < end:
-        count, = struct.unpack_from("<4xI", elf, at)
-        runs.append((at + 8, count))
-        at += 8 + count * LINE_INFO_BYTES
+    header_size, functions_at, functions_length, lines_at, lines_length = struct.unpack_from("<4x5I", elf, start)
+    body = start + header_size
+    functions = read_tables(elf, body + functions_at, functions_length, FUNC_INFO)
+    first = body + lines_at
+    shorter, runs = struct.pack("<I", LINE_INFO.size), []
+    for name, lines in read_tables(elf, first, lines_length, LINE_INFO).items():
+        kept = shorten(lines, functions[name])
+        shorter += TABLE_HEADER.pack(name, len(kept))
+        runs.append((first + len(shorter), len(kept)))
+        shorter += b"".join(LINE_INFO.pack(*line) for line in kept)
+    elf[first:first + lines_length] = shorter.ljust(lines_length, b"\0")
+    struct.pack_into("<I", elf, start + LINES_LENGTH_AT, len(shorter))
     return runs
 
 
-def name_files(elf: bytearray, first: int, count: int) -> None:
-    """The records have no source text (meson.build). Linux 6.1 prints only that, so each gets its file's name in its place."""
-    for at in range(first, first + count * LINE_INFO_BYTES, LINE_INFO_BYTES):
-        file, _, position = struct.unpack_from("<3I", elf, at + 4)
-        struct.pack_into("<3I", elf, at + 4, file, file, position & ~COLUMN_MASK)
-
-
 def pack(elf: bytearray) -> bytes:
-    runs = line_runs(elf)
-    for run in runs:
-        name_files(elf, *run)
-    first, count = max(runs, key=lambda run: run[1])
+    first, count = max(shorten_line_info(elf), key=lambda run: run[1])
     previous = 0
-    for at in range(first, first + count * LINE_INFO_BYTES, LINE_INFO_BYTES):
+    for at in range(first, first + count * LINE_INFO.size, LINE_INFO.size):
         offset, = struct.unpack_from("<I", elf, at)
         struct.pack_into("<I", elf, at, (offset - previous) % 2**32)
         previous = offset
