@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: BSD-2-Clause
 """
 `fairlead status` and the live page on README.md's three nodes, and on a static pair: green while all is well, and not green with the
-cause for each planted fault. With FL_LONG=1 the manual's times are asserted too, and the healthy spell lasts ten minutes.
+cause for each planted fault. With FL_ALONE=1 the manual's times are asserted too, and the healthy spell lasts ten minutes.
 tests/unit/agent/status/summary_test.c has the rules.
 """
 import contextlib
@@ -20,16 +20,15 @@ import unittest
 from arrivals import Arrivals
 from premises import WAIT_S
 from readme_examples import ClusterExample, Example
-from support import connect, make_socket, wait_for
+from support import IS_ALONE, connect, make_socket, wait_for
 from lab.announced import wait_holder
 from lab.browser import Browser
 from lab.lab import KEY
 from lab.members import START_S
 from lab.tools import BUILD, program
 
-IS_LONG = bool(os.environ.get("FL_LONG"))
 SEED = int(os.environ.get("FL_SEED") or random.randrange(1 << 32))
-HEALTHY_S = int(os.environ.get("FL_SECONDS", 600 if IS_LONG else 5))
+HEALTHY_S = int(os.environ.get("FL_SECONDS", 600 if IS_ALONE else 5))
 SCREENSHOTS = os.environ.get("FL_SCREENSHOTS")
 NOTICE_S, ANSWER_S, GRACE_S = 10, 1, 3
 LEVELS = ("ok", "warning", "critical", "unknown")
@@ -72,7 +71,7 @@ class Watched:
         print(f"{self.id()}: not green after {took_s:.1f} s: {screen.splitlines()[0]}", file=sys.stderr)
         if SCREENSHOTS:
             print(screen, file=sys.stderr)
-        if IS_LONG:
+        if IS_ALONE:
             self.assertLess(took_s, NOTICE_S)
         return status
 
@@ -275,7 +274,7 @@ class FaultsTest(Cluster, unittest.TestCase):
         self.notice("warning", "knows no leader", "would not survive", host=self.holder)
         began = time.monotonic()
         status = self.status(self.holder)
-        if IS_LONG:
+        if IS_ALONE:
             self.assertLess(time.monotonic() - began, ANSWER_S)
         self.assertEqual((status["complete"], self.web(status)["usable"], status["addresses"][0]["holders"]), (False, 2, [self.holder.name]))
         self.wait_status(lambda status: self.web(status)["rates"]["connections"] > 0, "the node shows its own rate", self.holder)
@@ -395,6 +394,7 @@ class ManyServersTest(Cluster, unittest.TestCase):
         self.assertLessEqual(browser.evaluate("document.documentElement.scrollWidth"), 360)
         self.keep_picture(browser, "status-1000-narrow")
 
+    @unittest.skipUnless(IS_ALONE, "30,000 checks need all CPUs: the nightly step `status` runs it")
     def test_status_with_ten_thousand(self):
         self.traffic(200)
         with_two = self.meter_share()
@@ -409,8 +409,7 @@ class ManyServersTest(Cluster, unittest.TestCase):
             self.assertNotIn("does not answer", screen)
             self.assertLess(len(screen.splitlines()), 50, screen)
         print(f"{screen}\nstatus takes {sorted(times)[10]:.2f} s, at most {max(times):.2f} s", file=sys.stderr)
-        if IS_LONG:
-            self.assertLess(max(times), ANSWER_S)
+        self.assertLess(max(times), ANSWER_S)
 
 
 class StaticPairTest(Watched, Example, unittest.TestCase):

@@ -58,6 +58,7 @@ STEPS = [
     Step("names", "FL_CHANGES=10000 FL_SECONDS=60 FL_CLIENTS=50 tests/e2e/overlay_change_test.py"),
     Step("no-reply", "FL_LONG=1 FL_ALONE=1 tests/e2e/no_reply_test.py NoReplyTest"),
     Step("failing-servers", "FL_LONG=1 FL_ALONE=1 tests/e2e/failing_servers_test.py"),
+    Step("status", "FL_LONG=1 FL_ALONE=1 tests/e2e/status_test.py"),
     Step("raft-faults", "tests/fault/raft_faults.py --seed $FL_SEED"),
     *(Step(f"cluster-faults/{count}", f"tests/fault/cluster_faults.py --managers {count} --seed $FL_SEED") for count in (3, 1)),
     Step("scale", "FL_ROUNDS=20 env -C tests/e2e python3 -m unittest scale_test.ScaleTest.test_many_rounds"),
