@@ -336,9 +336,8 @@ static bool is_at_a_vtep(const struct mesh *mesh, const struct static_service *s
 	return false;
 }
 
-static bool covers_own_port(const struct mesh *mesh, const struct static_service *s, struct error *why)
+static bool covers_own_port(const struct mesh *mesh, struct own_ports own, const struct static_service *s, struct error *why)
 {
-	const struct own_ports own = static_own_ports(mesh);
 	const struct own_port *covered = NULL;
 
 	for (uint32_t i = 0; i < s->port_count && !covered; i++)
@@ -350,27 +349,28 @@ static bool covers_own_port(const struct mesh *mesh, const struct static_service
 }
 
 /* A node that boots with such a file serves its other ports (kept_ports.h). */
-static int check_own_ports(struct place *at)
+static int check_own_ports(struct place *at, struct own_ports own)
 {
+	const struct mesh *before = at->fit->running;
 	const struct static_service *running;
 	struct error why;
 
-	if (!covers_own_port(at->fit->mesh, at->service, &why))
+	if (!covers_own_port(at->fit->mesh, own, at->service, &why))
 		return 0;
 	refuse(at, ".ports", "%s", why.message);
 	running = running_service(at);
-	if (at->fit->await_network || (running && covers_own_port(at->fit->running, running, &why)))
+	if (at->fit->await_network || (running && covers_own_port(before, static_own_ports(before), running, &why)))
 		return tolerate(at);
 	return -EINVAL;
 }
 
-static int check_service(struct place *at)
+static int check_service(struct place *at, struct own_ports own)
 {
 	const struct static_service *s = at->service;
 	int err = at->fit->host->unknown ? 0 : check_ipv6(at);
 
 	if (!err)
-		err = check_own_ports(at);
+		err = check_own_ports(at, own);
 	if (!err && s->source_count && !at->fit->host->unknown)
 		err = check_sources(at);
 	for (uint32_t i = 0; i < s->backend_count && !err; i++) {
@@ -497,6 +497,7 @@ static int check_services(const struct fit *fit, uint32_t first, uint32_t end, s
 	const bool on_machine = !fit->host->unknown, has_servers = on_machine && mesh_has_servers(fit->mesh);
 	/* A cluster's node finds its uplink by the very address that it lacks. */
 	const char *uplink = *fit->mesh->uplink ? fit->mesh->uplink : "its uplink";
+	const struct own_ports own = static_own_ports(fit->mesh); /* reads all services */
 	struct neighbours *routes;
 	int err = 0;
 
@@ -510,7 +511,7 @@ static int check_services(const struct fit *fit, uint32_t first, uint32_t end, s
 		return error_set(error, -EIO, "cannot look up routes: %s", strerror(errno));
 	for (uint32_t i = first; i < end && !err; i++)
 		err = check_service(
-		    &(struct place){.fit = fit, .service = &fit->mesh->services[i], .routes = routes, .error = error});
+		    &(struct place){.fit = fit, .service = &fit->mesh->services[i], .routes = routes, .error = error}, own);
 	neighbours_close(routes);
 	if (!err && on_machine && !fit->keeps_addresses)
 		flaws_find(fit->mesh, fit->host, first, end, warn_of_flaw, &(struct place){.fit = fit, .error = error});

@@ -13,7 +13,7 @@ import mesh_schema  # noqa: E402
 
 KEYS = {name: {key.name: key for key in mesh_keys.keys_of(name)} for name in mesh_keys.OBJECTS}
 SCHEMA = mesh_schema.schema()
-CHECK_S = 170  # for a file with 65,535 services, on a busy machine
+CHECK_S = 30  # for a file with 65,535 services, on a busy machine
 VALIDATE = """import json, sys, jsonschema
 schema, files = json.load(sys.stdin)
 jsonschema.Draft7Validator.check_schema(schema)
